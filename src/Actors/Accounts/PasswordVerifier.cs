@@ -142,7 +142,8 @@ public sealed class PasswordVerifier : IDisposable
         {
             var account = await _directory.FindLoginAsync(question.Address, cancellationToken);
             return new SaslAnswer.Account(
-                account is { Suspended: false, NeedsAppPassword: false } ? Identity(account) : null);
+                account is { Suspended: false, NeedsAppPassword: false, HasNoLogin: false }
+                    ? Identity(account) : null);
         }
         catch (StoreUnavailableException)
         {
@@ -161,6 +162,7 @@ public sealed class PasswordVerifier : IDisposable
             {
                 null => "no such user",
                 { Suspended: true } => "the user or the tenant is suspended",
+                { HasNoLogin: true } => "a shared mailbox or a room, whose account is disabled in the directory",
                 { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
                 { HasPassword: false } => "the user has no password",
                 { DirectoryKey: not null } => "refused by the tenant's directory, or SCRAM, which it cannot check",

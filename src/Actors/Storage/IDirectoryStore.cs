@@ -36,8 +36,11 @@ public sealed record AccountRecord(
     public ImmutableArray<AppPassword> AppPasswords { get; init; } = [];
 
     /// <summary>True if the account has any password, so the user can log in unless suspended.</summary>
-    public bool HasPassword =>
-        Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null;
+    public bool HasPassword => !HasNoLogin
+        && (Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null);
+
+    /// <summary>The directory has the user as a shared mailbox or a room, which only receives mail.</summary>
+    internal bool HasNoLogin { get; init; }
 
     /// <summary>The id of the user's LDAP entry, or null for a local user. The directory checks the password.</summary>
     internal string? DirectoryKey { get; init; }

@@ -1,4 +1,7 @@
+using System.Net.Security;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
@@ -34,6 +37,10 @@ internal sealed class DirectoryClient(
     /// before the next sync, while a disabled one, or another person who now has the old name, cannot.
     /// </summary>
     /// <returns>Null if the password is right, and otherwise the reason for the refusal.</returns>
+    /// <exception cref="LdapException">
+    /// It is final if only the user's bind failed. That says nothing about the directory, because a proxy may be
+    /// waiting for a second factor. The password goes to no other server, where it would count towards a lockout again.
+    /// </exception>
     public async Task<string?> CheckPasswordAsync(
         TenantDirectoryRow directory, string key, string password, CancellationToken cancellationToken)
     {
@@ -43,11 +50,18 @@ internal sealed class DirectoryClient(
         }
 
         var (settings, target) = Open(directory);
+        var search = DirectorySchema.SearchOfUser(settings, key);
         return await WithinAsync(
             options.Timeout * TimeoutsMax,
             stop => connector.UseAsync(
                 target,
-                connection => BindUserAsync(connection, DirectorySchema.SearchOfUser(settings, key), password, stop),
+                async connection => await FindUserAsync(connection, search, stop) switch
+                {
+                    null => "The user is no longer in the directory, or does not match the user filter.",
+                    var entry when DirectorySchema.IsDisabled(entry, time.GetUtcNow()) =>
+                        "The user is disabled or has expired in the directory.",
+                    var entry => await BindUserAsync(connection, entry.Name, password, cancellationToken),
+                },
                 stop),
             cancellationToken);
     }
@@ -83,22 +97,27 @@ internal sealed class DirectoryClient(
             + $"work{(schema.IsActiveDirectory ? " (Active Directory)" : "")}.";
     }
 
-    private async Task<string?> BindUserAsync(
-        LdapConnection connection, LdapSearch search, string password, CancellationToken stop)
+    private static async Task<LdapEntry?> FindUserAsync(
+        LdapConnection connection, LdapSearch search, CancellationToken stop)
     {
         var found = new List<LdapResponse>();
         await connection.SearchAsync(search, found.Add, stop);
-        if (found.OfType<LdapEntry>().ToList() is not [var entry])
+        return found.OfType<LdapEntry>().ToList() is [var entry] ? entry : null;
+    }
+
+    private static async Task<string?> BindUserAsync(
+        LdapConnection connection, string name, string password, CancellationToken cancellationToken)
+    {
+        LdapResult result;
+        try
         {
-            return "The user is no longer in the directory, or does not match the user filter.";
+            result = await connection.BindAsync(name, password, cancellationToken);
+        }
+        catch (LdapException e)
+        {
+            throw new LdapException($"The bind of a user failed. {e.Message}") { IsFinal = true };
         }
 
-        if (DirectorySchema.IsDisabled(entry, time.GetUtcNow()))
-        {
-            return "The user is disabled or has expired in the directory.";
-        }
-
-        var result = await connection.BindAsync(entry.Name, password, stop);
         return result.Code switch
         {
             LdapCode.Success => null,
@@ -107,7 +126,12 @@ internal sealed class DirectoryClient(
             LdapCode.InvalidCredentials or LdapCode.InappropriateAuthentication or LdapCode.ConstraintViolation
                 or LdapCode.InsufficientAccessRights or LdapCode.UnwillingToPerform or LdapCode.NoSuchObject =>
                 $"The directory refused the password ({result.Describe()}).",
-            _ => throw new LdapException($"The bind of a user failed ({result.Describe()})."),
+
+            // A server that is busy or unavailable has not looked at the password.
+            _ => throw new LdapException($"The bind of a user failed ({result.Describe()}).")
+            {
+                IsFinal = result.Code is not (LdapCode.Busy or LdapCode.Unavailable),
+            },
         };
     }
 
@@ -116,7 +140,11 @@ internal sealed class DirectoryClient(
         var settings = DirectorySettings.Parse(directory.Settings);
         var target = new LdapTarget(
             [.. settings.Servers.Select(static server => LdapServer.Parse(server)!)], settings.Domain,
-            settings.CaCertificates, settings.BindDn);
+            settings.CaCertificates, settings.BindDn)
+        {
+            ClientCertificate = settings.ClientCertificate is { } pem
+                ? OpenCertificate(pem, directory.ClientKey) : null,
+        };
         try
         {
             return (settings, settings.BindDn is null ? target : target with
@@ -128,6 +156,23 @@ internal sealed class DirectoryClient(
         catch (CryptographicException)
         {
             throw new LdapException("The stored bind password cannot be read. Set it again.");
+        }
+    }
+
+    private SslStreamCertificateContext OpenCertificate(string pem, byte[]? key)
+    {
+        try
+        {
+            var chain = new X509Certificate2Collection();
+            chain.ImportFromPem(pem);
+            return ExactChain.ContextOf(
+                X509Certificate2.CreateFromPem(pem, secrets.UnprotectText(
+                    SecretColumns.DirectoryClientKey, key ?? throw new CryptographicException())),
+                [.. chain.Skip(1)]);
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            throw new LdapException("The stored key of the client certificate cannot be read. Set both again.");
         }
     }
 

@@ -66,7 +66,7 @@ internal static class DirectoryCommand
         {
             Description = "Also checks this user's password, which is read from the terminal or standard input",
         };
-        var command = new Command("test", "Tests TLS, the bind account and the search base on each server")
+        var command = new Command("test", "Tests each server, and tries a sync without changing anything")
         {
             tenant, user, json,
         };
@@ -106,9 +106,13 @@ internal static class DirectoryCommand
         {
             Description = "Gives a new entry the mailbox of a vanished entry that had the same address",
         };
+        var divert = new Option<bool>("--divert")
+        {
+            Description = "Forwards the mail of existing mailboxes whose entries have a targetAddress",
+        };
         var command = new Command("sync", "Copies users, their further addresses and groups from the directory now")
         {
-            tenant, dryRun, yes, relink, json,
+            tenant, dryRun, yes, relink, divert, json,
         };
         command.SetExamples("directory sync --tenant Smith --dry-run", "directory sync --tenant Smith");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -116,7 +120,8 @@ internal static class DirectoryCommand
             using var client = target.Connect(arguments);
             var path = PathOf(arguments.GetRequiredValue(tenant)) + "/sync";
             var request = new SyncRequest(
-                arguments.GetValue(dryRun), arguments.GetValue(yes) ? int.MaxValue : 0, arguments.GetValue(relink));
+                arguments.GetValue(dryRun), arguments.GetValue(yes) ? int.MaxValue : 0, arguments.GetValue(relink),
+                arguments.GetValue(divert));
             if (!arguments.GetValue(json))
             {
                 await SyncAsync(terminal, client, path, request, cancellationToken);

@@ -2,14 +2,28 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <param name="Key">The entry's permanent id: the attribute's name, a colon, and its value in hexadecimal.</param>
+/// <param name="Key">
+/// The entry's permanent id: the attribute's name, a colon, and its value in hexadecimal. Empty if it has none.
+/// </param>
 /// <param name="Name">The distinguished name.</param>
 /// <param name="Primary">The candidates for the user's own address. LDAP gives their order no meaning.</param>
 internal sealed record DirectoryUser(string Key, string Name, ImmutableArray<string> Primary)
 {
     public ImmutableArray<string> Further { get; init; } = [];
 
+    /// <summary>The entry's other ids. An earlier sync may have used one of them.</summary>
+    public ImmutableArray<string> OtherKeys { get; init; } = [];
+
     public bool IsDisabled { get; init; }
+
+    /// <summary>A shared mailbox or a room, whose account is disabled by design.</summary>
+    public bool HasNoLogin { get; init; }
+
+    /// <summary>The value of targetAddress, which says that the user's mailbox is elsewhere.</summary>
+    public string? Target { get; init; }
+
+    /// <summary>The entry's routing attributes that are not honoured.</summary>
+    public ImmutableArray<string> Ignored { get; init; } = [];
 
     /// <summary>The name by which a posixGroup lists the user.</summary>
     public string? Uid { get; init; }
@@ -20,6 +34,23 @@ internal sealed record DirectoryUser(string Key, string Name, ImmutableArray<str
 internal sealed record DirectoryGroup(string Name, ImmutableArray<string> Addresses, List<string> Members)
 {
     public ImmutableArray<string> MemberUids { get; init; } = [];
+
+    /// <inheritdoc cref="DirectoryUser.Ignored"/>
+    public ImmutableArray<string> Ignored { get; init; } = [];
+
+    /// <summary>Some members could not be read.</summary>
+    public bool IsIncomplete { get; set; }
+}
+
+/// <summary>A person outside the organization.</summary>
+/// <param name="Address">Where the contact's mail goes.</param>
+internal sealed record DirectoryContact(string Name, string Address)
+{
+    /// <summary>The contact's other addresses. Those in the tenant's domains become aliases.</summary>
+    public ImmutableArray<string> Further { get; init; } = [];
+
+    /// <inheritdoc cref="DirectoryUser.Ignored"/>
+    public ImmutableArray<string> Ignored { get; init; } = [];
 }
 
 /// <summary>The entries that a sync has read from a directory.</summary>
@@ -29,8 +60,10 @@ internal sealed class DirectoryContents
 
     public List<DirectoryGroup> Groups { get; } = [];
 
-    /// <summary>People outside the organization, who can be members of groups.</summary>
-    public List<(string Name, string Address)> Contacts { get; } = [];
+    public List<DirectoryContact> Contacts { get; } = [];
+
+    /// <summary>The addresses of Exchange's dynamic groups and public folders, which are not copied.</summary>
+    public List<string> Unsupported { get; } = [];
 
     public SyncWarnings Warnings { get; } = new();
 }

@@ -24,4 +24,7 @@ internal static partial class DirectoryLog
 
     [LoggerMessage(4505, LogLevel.Error, "An unexpected error ended the directory sync of tenant {Tenant}.")]
     public static partial void Defect(ILogger log, Exception failure, string tenant);
+
+    [LoggerMessage(4506, LogLevel.Information, "The login of {User} failed temporarily at the directory. {Problem}")]
+    public static partial void BindFailed(ILogger log, string user, string problem);
 }

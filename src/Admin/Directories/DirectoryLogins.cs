@@ -18,6 +18,9 @@ internal sealed class DirectoryLogins(
     /// <summary>Connections to one tenant's servers, per node.</summary>
     public const int ConnectionsMax = 16;
 
+    /// <summary>Connections for one user, so that a user with slow binds leaves room for the others.</summary>
+    public const int UserConnectionsMax = 4;
+
     /// <summary>Logins of one tenant that run or wait, per node. Further ones fail temporarily at once.</summary>
     public const int LoginsMax = 1024;
 
@@ -36,11 +39,13 @@ internal sealed class DirectoryLogins(
     {
         var queue = _queues.GetOrAdd(account.Tenant, static _ => new());
         var count = Interlocked.Increment(ref queue.Logins);
+        var (own, hasOwn) = (queue.Join(account.Id), false);
         try
         {
             // While the directory is down, one login at a time tries it, and the others fail without waiting.
             var wasDown = queue.IsDown;
             if (count > (wasDown ? 1 : LoginsMax)
+                || !(hasOwn = await own.WaitAsync(options.Timeout * 2, cancellationToken))
                 || !await queue.Connections.WaitAsync(options.Timeout * 2, cancellationToken))
             {
                 return null;
@@ -57,6 +62,8 @@ internal sealed class DirectoryLogins(
         }
         finally
         {
+            _ = hasOwn ? own.Release() : 0;
+            queue.Leave(account.Id);
             _ = Interlocked.Decrement(ref queue.Logins);
         }
     }
@@ -85,6 +92,13 @@ internal sealed class DirectoryLogins(
 
             return refusal is null;
         }
+        catch (LdapException e) when (e.IsFinal)
+        {
+            // The server has found the user, so the directory is up.
+            _ = queue.SetDown(false);
+            DirectoryLog.BindFailed(log, account.Address, e.Message);
+            return null;
+        }
         catch (LdapException e)
         {
             if (queue.SetDown(true))
@@ -100,6 +114,7 @@ internal sealed class DirectoryLogins(
     {
         public int Logins;
 
+        private readonly Dictionary<AccountId, (SemaphoreSlim Connections, int Logins)> _users = [];
         private bool _isDown;
 
         public SemaphoreSlim Connections { get; } = new(ConnectionsMax);
@@ -108,5 +123,28 @@ internal sealed class DirectoryLogins(
 
         /// <returns>True if the state has changed.</returns>
         public bool SetDown(bool isDown) => Interlocked.Exchange(ref _isDown, isDown) != isDown;
+
+        /// <summary>Returns the user's own limit, which is kept until the last login has left.</summary>
+        public SemaphoreSlim Join(AccountId user)
+        {
+            lock (_users)
+            {
+                var (own, logins) = _users.TryGetValue(user, out var known)
+                    ? known : (new SemaphoreSlim(UserConnectionsMax), 0);
+                _users[user] = (own, logins + 1);
+                return own;
+            }
+        }
+
+        public void Leave(AccountId user)
+        {
+            lock (_users)
+            {
+                if (_users.Remove(user, out var known) && known.Logins > 1)
+                {
+                    _users[user] = (known.Connections, known.Logins - 1);
+                }
+            }
+        }
     }
 }

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>A tenant's directory, without the bind password. This is also the stored form.</summary>
+/// <summary>A tenant's directory, without its secrets. This is also the stored form.</summary>
 internal sealed record DirectorySettings(
     [property: Description("Empty if the SRV records of the domain name the servers")] ImmutableArray<string> Servers,
     [property: Description("The directory's DNS domain")] string Domain,
@@ -17,8 +17,10 @@ internal sealed record DirectorySettings(
     string MailAttribute,
     ImmutableArray<string> AliasAttributes,
     [property: Description("0 if there is no schedule")] int IntervalSeconds,
-    [property: Description("Null means a tenth, but at least 5 and at most 500")] int? SuspendLimit,
-    bool KeepLocalUsers)
+    [property: Description($"Null means {SyncLimits.DefaultText}")] int? SuspendLimit,
+    bool KeepLocalUsers,
+    [property: Description("Null if the attribute with the permanent id is detected")] string? IdAttribute = null,
+    [property: Description("PEM, without the key; or null")] string? ClientCertificate = null)
 {
     public string SearchBase => BaseDn ?? Remote.Ldap.DistinguishedName.OfDomain(Domain);
 
@@ -46,7 +48,11 @@ internal sealed record DirectoryRequest(
     [property: Description("How many users one sync may suspend without asking; -1 restores the default")]
     int? SuspendLimit = null,
     [property: Description("Skips entries whose address belongs to a local user, instead of linking the two")]
-    bool? KeepLocalUsers = null);
+    bool? KeepLocalUsers = null,
+    [property: Description("The attribute with a user's permanent id. Default: detected")] string? IdAttribute = null,
+    [property: Description("The certificate to offer to the servers, and its chain, as PEM. Default: none")]
+    string? ClientCertificate = null,
+    [property: Description("Its private key, as PEM without encryption")] string? ClientKey = null);
 
 internal sealed record DirectoryView(
     string Tenant, DirectorySettings Settings,
@@ -66,19 +72,21 @@ internal sealed record SyncRequest(
     [property: Description("Accepts up to this many suspended users and removed aliases, whatever the limit")]
     int Confirm = 0,
     [property: Description("Gives a new entry the mailbox of a vanished entry that had the same address")]
-    bool Relink = false);
+    bool Relink = false,
+    [property: Description("Forwards the mail of existing mailboxes whose entries have a targetAddress")]
+    bool Divert = false);
 
 internal sealed record SyncCounts(
     int Added = 0, int Linked = 0, int Renamed = 0, int Suspended = 0, int Resumed = 0, int AliasesSet = 0,
-    int AliasesRemoved = 0)
+    int AliasesRemoved = 0, int Forwarded = 0, int LoginsChanged = 0)
 {
-    public int Total => Added + Linked + Renamed + Suspended + Resumed + AliasesSet + AliasesRemoved;
+    public int Total => Parts.Sum(static part => part.Count);
 
     private (int Count, string Text)[] Parts =>
     [
         (Added, "users added"), (Linked, "users linked"), (Renamed, "users renamed"),
         (Suspended, "users suspended"), (Resumed, "users resumed"), (AliasesSet, "aliases set"),
-        (AliasesRemoved, "aliases removed"),
+        (AliasesRemoved, "aliases removed"), (Forwarded, "users forwarded"), (LoginsChanged, "logins changed"),
     ];
 
     public override string ToString() => Total == 0 ? "no changes" : string.Join(
@@ -86,8 +94,9 @@ internal sealed record SyncCounts(
 }
 
 internal sealed record SyncChange(
-    [property: Description("add, link, rename, suspend, resume, set-alias or remove-alias")] string Action,
-    string Address, string Detail);
+    [property: Description(
+        "add, link, rename, suspend, resume, close-login, open-login, forward, set-alias or remove-alias")]
+    string Action, string Address, string Detail);
 
 internal sealed record SyncReport(
     [property: Description("done, stopped (it needs a confirmation, and nothing was changed) or failed")] string Result,
@@ -106,6 +115,9 @@ internal sealed record SyncReport(
 
     [Description("The sync was asked to relink. If it stopped, the confirmation must ask for that again")]
     public bool Relink { get; init; }
+
+    [Description("The sync was asked to divert. If it stopped, the confirmation must ask for that again")]
+    public bool Divert { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]

@@ -64,6 +64,18 @@ internal sealed class DirectoryOperations(
             return refusal;
         }
 
+        // The key may also be in the certificate's own text.
+        var keyText = string.IsNullOrWhiteSpace(request.ClientKey) ? null : request.ClientKey;
+        var key = settings.ClientCertificate is not { } certificate ? null
+            : DirectoryRequestRules.KeyOf(certificate, keyText ?? request.ClientCertificate ?? "") is { } pem
+                ? secrets.ProtectText(SecretColumns.DirectoryClientKey, pem)
+            : keyText is null && certificate == before?.ClientCertificate ? row?.ClientKey : null;
+        if (key is null && (settings.ClientCertificate ?? keyText) is not null)
+        {
+            return Refusal.Invalid(
+                "The client key", "Give the client certificate together with its own key, in PEM and not encrypted.");
+        }
+
         var password = request.BindPassword is { } given ? secrets.ProtectText(SecretColumns.DirectoryPassword, given)
             : settings.BindDn is null ? null : row?.BindPassword;
         using var audit = caller.Audit("directory.set", found.Id, found.Name);
@@ -75,7 +87,7 @@ internal sealed class DirectoryOperations(
 
         _ = audit.Set("bind password", null, request.BindPassword is null ? null : "changed");
         _ = await store.SetAsync(
-            found.Id, JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings), password,
+            found.Id, JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings), password, key,
             settings.Interval, cancellationToken);
         return await FindAsync(caller, tenant, cancellationToken);
     }
@@ -111,9 +123,13 @@ internal sealed class DirectoryOperations(
         try
         {
             checks.AddRange(await client.TestAsync(row, cancellationToken));
-            if (test.User is { } user && checks.Exists(static check => check.Ok))
+            if (checks.Exists(static check => check.Ok))
             {
-                checks.Add(await TestUserAsync(caller, row, user, test.Password ?? "", cancellationToken));
+                checks.Add(await TestSyncAsync(caller, row.Tenant, cancellationToken));
+                if (test.User is { } user)
+                {
+                    checks.Add(await TestUserAsync(caller, row, user, test.Password ?? "", cancellationToken));
+                }
             }
         }
         catch (LdapException e)
@@ -163,6 +179,24 @@ internal sealed class DirectoryOperations(
         .Select(server => connector.RefusalOf(LdapServer.Parse(server)!) is { } reason
             ? new Refusal(RefusalKind.Invalid, $"The server {server} cannot be used", reason) : null)
         .FirstOrDefault(static refusal => refusal is not null);
+
+    /// <summary>Only a dry run finds everything that would fail or stop a sync.</summary>
+    private async Task<DirectoryCheck> TestSyncAsync(
+        Caller caller, TenantId tenant, CancellationToken cancellationToken)
+    {
+        var run = await sync.RunAsync(caller, tenant, new(DryRun: true), isScheduled: false)
+            .WaitAsync(cancellationToken);
+        if (run.IsRefused)
+        {
+            return new("sync", false, $"{run.Refusal.Title}, so none could be tried. Test again later.");
+        }
+
+        var report = run.Value;
+        return new("sync", report.Problem is null, report is { Result: SyncReport.Failed }
+            ? $"A sync would fail. {report.Problem}"
+            : DirectoryText.Summary(report)
+                + (report.Warnings.Count > 0 ? " There are warnings, which a dry run of the sync lists." : ""));
+    }
 
     private async Task<DirectoryCheck> TestUserAsync(
         Caller caller, TenantDirectoryRow row, string address, string password, CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ using MailCluster.Remote.Ldap;
 
 namespace MailCluster.Frontend.Admin;
 
-/// <summary>Reads users and groups from one server. It returns all of them or fails.</summary>
+/// <summary>Reads users and groups from one server. It returns all of them, with any flaws, or fails.</summary>
 internal sealed class DirectoryReader(LdapConnection connection, DirectorySettings settings, DateTimeOffset now)
 {
     /// <summary>Active Directory's default limit is 1,000, and OpenLDAP's is 500.</summary>
@@ -20,6 +20,11 @@ internal sealed class DirectoryReader(LdapConnection connection, DirectorySettin
 
     private static readonly LdapFilter Any = LdapFilter.Parse("(objectClass=*)");
 
+    private static readonly LdapFilter Contacts = LdapFilter.Parse("(&(objectCategory=person)(objectClass=contact))");
+
+    private static readonly LdapFilter OtherRecipients =
+        LdapFilter.Parse("(|(objectClass=msExchDynamicDistributionList)(objectClass=publicFolder))");
+
     /// <summary>Every search from the root of an Active Directory domain refers to these. They hold no users.</summary>
     private static readonly string[] SystemPartitions =
         ["/CN=Configuration,", "/DC=DomainDnsZones,", "/DC=ForestDnsZones,"];
@@ -31,10 +36,12 @@ internal sealed class DirectoryReader(LdapConnection connection, DirectorySettin
     /// <summary>Reads the server's root entry (RFC 4512 §5.1) to tell Active Directory from other servers.</summary>
     public async Task<DirectorySchema> DetectAsync(CancellationToken cancellationToken)
     {
+        // Some versions of Authentik announce Active Directory's capability without having its schema.
         var isActiveDirectory = false;
         await SearchAsync(
-            new("", LdapScope.Base, Any, ["supportedCapabilities"]),
-            root => isActiveDirectory = root.Texts("supportedCapabilities").Contains(ActiveDirectoryCapability),
+            new("", LdapScope.Base, Any, ["supportedCapabilities", "vendorName"]),
+            root => isActiveDirectory = root.Texts("supportedCapabilities").Contains(ActiveDirectoryCapability)
+                && root.Text("vendorName") != "goauthentik.io",
             cancellationToken);
         return new(settings, isActiveDirectory);
     }
@@ -47,12 +54,17 @@ internal sealed class DirectoryReader(LdapConnection connection, DirectorySettin
     {
         connection.BytesLeft = BytesMax;
         var schema = await DetectAsync(cancellationToken);
-        await SearchAsync(Paged(schema.UserFilter, [.. schema.UserAttributes]), entry =>
+        await SearchAsync(
+            Paged(schema.UserFilter, [.. schema.UserAttributes]),
+            entry => _contents.Users.Add(schema.UserOf(entry, now)), cancellationToken);
+        if (_contents.Users.TrueForAll(static user => user.Key.Length == 0)
+            && _contents.Users.Find(static user => !user.Primary.IsEmpty) is { } example)
         {
-            _contents.Users.Add(schema.UserOf(entry, now) ?? throw new LdapException(
-                $"The entry {LdapException.Quote(entry.Name)} has no objectGUID, entryUUID or nsUniqueId. Allow the "
-                + "bind account to read that attribute."));
-        }, cancellationToken);
+            throw new LdapException(
+                $"No user, such as {LdapException.Quote(example.Name)}, has a permanent id in "
+                + $"{settings.IdAttribute ?? "objectGUID, entryUUID, nsUniqueId or ipaUniqueID"}. Allow the bind "
+                + "account to read that attribute, or name another with --id-attribute.");
+        }
 
         var unfinished = new List<(DirectoryGroup Group, int Next)>();
         await SearchAsync(Paged(schema.GroupFilter, [.. schema.GroupAttributes]), entry =>
@@ -66,14 +78,18 @@ internal sealed class DirectoryReader(LdapConnection connection, DirectorySettin
         }, cancellationToken);
         foreach (var (group, next) in unfinished)
         {
-            await ReadRangesAsync(group, next, cancellationToken);
+            group.IsIncomplete = !await TryReadRangesAsync(group, next, cancellationToken);
         }
 
         if (schema.IsActiveDirectory)
         {
             await SearchAsync(
-                Paged(LdapFilter.Parse("(&(objectCategory=person)(objectClass=contact))"), ["targetAddress", "mail"]),
-                AddContact, cancellationToken);
+                Paged(Contacts, [.. schema.MailAttributes]),
+                entry => _contents.Contacts.AddRange(schema.ContactOf(entry) is { } contact ? [contact] : []),
+                cancellationToken);
+            await SearchAsync(
+                Paged(OtherRecipients, ["mail", "proxyAddresses"]),
+                entry => _contents.Unsupported.AddRange(schema.AddressesOf(entry)), cancellationToken);
         }
 
         return _contents;
@@ -97,30 +113,29 @@ internal sealed class DirectoryReader(LdapConnection connection, DirectorySettin
             ? last + 1 : null;
     }
 
-    private async Task ReadRangesAsync(DirectoryGroup group, int start, CancellationToken cancellationToken)
+    /// <returns>False if the group has vanished or been moved meanwhile, or if the server repeats a part.</returns>
+    private async Task<bool> TryReadRangesAsync(DirectoryGroup group, int start, CancellationToken cancellationToken)
     {
         while (true)
         {
-            int? next = null;
-            await SearchAsync(
-                new(group.Name, LdapScope.Base, Any, [FormattableString.Invariant($"{MemberRange}{start}-*")]),
-                entry => next = AddRange(group, entry), cancellationToken);
-            if (next is null)
+            var (next, isFound) = ((int?)null, false);
+            try
             {
-                return;
+                await SearchAsync(
+                    new(group.Name, LdapScope.Base, Any, [FormattableString.Invariant($"{MemberRange}{start}-*")]),
+                    entry => (next, isFound) = (AddRange(group, entry), true), cancellationToken);
+            }
+            catch (LdapException e) when (e.Code is not (null or LdapCode.Busy or LdapCode.Unavailable))
+            {
+                return false;
             }
 
-            start = next > start ? next.Value : throw new LdapException(
-                $"The server repeats the members of {LdapException.Quote(group.Name)}.");
-        }
-    }
+            if (next is null || next <= start)
+            {
+                return isFound && next is null;
+            }
 
-    private void AddContact(LdapEntry entry)
-    {
-        if (entry.Texts("targetAddress").Concat(entry.Texts("mail")).Select(DirectorySchema.SmtpAddress)
-            .FirstOrDefault(static address => address is not null) is { } address)
-        {
-            _contents.Contacts.Add((entry.Name, address));
+            start = next.Value;
         }
     }
 

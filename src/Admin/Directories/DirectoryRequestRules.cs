@@ -49,6 +49,13 @@ internal static class DirectoryRequestRules
                 $"Give 1 to {CertificatesMax} certificates in PEM (-----BEGIN CERTIFICATE-----).");
         }
 
+        var own = Text(request.ClientCertificate, before?.ClientCertificate);
+        var chain = own is null ? null : CertificatesIn(own);
+        if (own is not null && chain is null)
+        {
+            return Refusal.Invalid("The client certificate", "Give it in PEM (-----BEGIN CERTIFICATE-----).");
+        }
+
         var settings = new DirectorySettings(
             [.. servers.Distinct()], DomainName.Fold(Text(request.Domain, before?.Domain) ?? domain ?? ""),
             Text(request.BaseDn, before?.BaseDn), Text(request.BindDn, before?.BindDn), certificates,
@@ -56,8 +63,24 @@ internal static class DirectoryRequestRules
             Text(request.MailAttribute, before?.MailAttribute) ?? "mail",
             (Words(request.AliasAttributes) ?? before?.AliasAttributes) is [_, ..] names ? names : AliasAttributes,
             seconds, request.SuspendLimit == -1 ? null : request.SuspendLimit ?? before?.SuspendLimit,
-            request.KeepLocalUsers ?? before?.KeepLocalUsers ?? false);
+            request.KeepLocalUsers ?? before?.KeepLocalUsers ?? false, Text(request.IdAttribute, before?.IdAttribute),
+            chain);
         return Check(settings) is { } refusal ? refusal : settings;
+    }
+
+    /// <summary>Returns the certificate's key as PKCS #8 in PEM, or null if the text does not have it.</summary>
+    public static string? KeyOf(string certificate, string text)
+    {
+        try
+        {
+            using var joined = X509Certificate2.CreateFromPem(certificate, text);
+            using var key = (AsymmetricAlgorithm?)joined.GetRSAPrivateKey() ?? joined.GetECDsaPrivateKey();
+            return key?.ExportPkcs8PrivateKeyPem();
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            return null;
+        }
     }
 
     private static Refusal? Check(DirectorySettings settings)
@@ -103,7 +126,8 @@ internal static class DirectoryRequestRules
         }
 
         return settings.AliasAttributes.Length > AttributesMax
-            || !settings.AliasAttributes.Append(settings.MailAttribute).All(static name => LdapFilter.IsAttribute(name))
+            || !settings.AliasAttributes.Append(settings.MailAttribute).Append(settings.IdAttribute ?? "uid")
+                .All(static name => LdapFilter.IsAttribute(name))
             ? Refusal.Invalid("An attribute", $"Give at most {AttributesMax} names such as mail or proxyAddresses.")
             : settings.SuspendLimit < 0 ? Refusal.Invalid("The suspension limit", "Use 0 or more.")
             : null;

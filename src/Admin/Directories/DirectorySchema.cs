@@ -16,7 +16,15 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
 
     private const string ActiveDirectoryKey = "objectGUID";
     private const string ProxyAddresses = "proxyAddresses";
-    private const int KeyBytesMax = 64;
+    private const int KeyBytesMax = 255;
+
+    /// <summary>Authentik's state of a user. Its entries have their permanent id in "uid".</summary>
+    private const string AuthentikActive = "ak-active";
+
+    private const string RecipientType = "msExchRecipientTypeDetails";
+
+    /// <summary>The bits for shared, room and equipment mailboxes, and for their remote forms in a hybrid.</summary>
+    private const long SharedTypes = 4 | 16 | 32 | (1L << 33) | (1L << 34) | (1L << 35);
 
     /// <summary>ADS_UF_ACCOUNTDISABLE in userAccountControl ([MS-ADTS] §2.2.16).</summary>
     private const long AccountDisabled = 2;
@@ -24,11 +32,14 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
     /// <summary>OpenLDAP's password policy uses this time for a lock that only an administrator can lift.</summary>
     private const string LockedForGood = "000001010000Z";
 
-    /// <summary>Active Directory's, the standard one (RFC 4530), and that of 389 Directory Server.</summary>
-    private static readonly string[] KeyAttributes = [ActiveDirectoryKey, "entryUUID", "nsUniqueId"];
+    /// <summary>The ids of Active Directory, RFC 4530, 389 Directory Server and FreeIPA.</summary>
+    private static readonly string[] KeyAttributes = [ActiveDirectoryKey, "entryUUID", "nsUniqueId", "ipaUniqueID"];
 
     private static readonly string[] StateAttributes =
-        ["userAccountControl", "accountExpires", "pwdAccountLockedTime", "nsAccountLock", "shadowExpire"];
+    [
+        "userAccountControl", "accountExpires", "pwdAccountLockedTime", "nsAccountLock", "shadowExpire",
+        AuthentikActive,
+    ];
 
     public bool IsActiveDirectory => isActiveDirectory;
 
@@ -39,10 +50,14 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
         LdapFilter.Parse(settings.GroupFilter ?? (isActiveDirectory ? ActiveDirectoryGroups : OtherGroups));
 
     public ImmutableArray<string> UserAttributes =>
-        [.. KeyAttributes, .. StateAttributes, "uid", settings.MailAttribute, .. settings.AliasAttributes];
+    [
+        .. KeyAttributes, settings.IdAttribute ?? "uid", "uid", .. StateAttributes, RecipientType, .. MailAttributes,
+    ];
 
-    public ImmutableArray<string> GroupAttributes =>
-        ["member", "uniqueMember", "memberUid", "mail", settings.MailAttribute, .. settings.AliasAttributes];
+    public ImmutableArray<string> GroupAttributes => ["member", "uniqueMember", "memberUid", .. MailAttributes];
+
+    public ImmutableArray<string> MailAttributes =>
+        ["mail", settings.MailAttribute, .. settings.AliasAttributes, .. RoutingAttributes.Names];
 
     /// <summary>Finds the entry with this key, if it still is a user. A login name never becomes part of it.</summary>
     public static LdapSearch SearchOfUser(DirectorySettings settings, string key)
@@ -61,6 +76,7 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
         || (Number(entry, "accountExpires") is > 0 and var expires && expires < now.ToFileTime())
         || (Number(entry, "shadowExpire") is > 0 and var day && day <= (now - DateTimeOffset.UnixEpoch).Days)
         || entry.Text("pwdAccountLockedTime") == LockedForGood
+        || "false".Equals(entry.Text(AuthentikActive), StringComparison.OrdinalIgnoreCase)
         || "true".Equals(entry.Text("nsAccountLock"), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the address of an SMTP value such as "smtp:ann@example.org", and null for "X500:…".</summary>
@@ -71,33 +87,43 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
         _ => null,
     };
 
-    /// <returns>Null if the entry has no permanent id.</returns>
-    public DirectoryUser? UserOf(LdapEntry entry, DateTimeOffset now)
+    public DirectoryUser UserOf(LdapEntry entry, DateTimeOffset now)
     {
-        // An entry that was copied from Active Directory to another server may still have its objectGUID.
-        foreach (var attribute in KeyAttributes.Skip(isActiveDirectory ? 0 : 1))
+        var (keys, primary) = (KeysOf(entry).ToList(), PrimaryOf(entry));
+        var (isDisabled, isShared) = (IsDisabled(entry, now), (Number(entry, RecipientType) & SharedTypes) != 0);
+        return new(keys.FirstOrDefault(""), entry.Name, primary)
         {
-            if (entry.Attributes.GetValueOrDefault(attribute) is [{ Length: > 0 and <= KeyBytesMax } key])
-            {
-                var primary = PrimaryOf(entry);
-                return new($"{attribute}:{Convert.ToHexStringLower(key.Span)}", entry.Name, primary)
-                {
-                    Further = [.. AllOf(entry).Except(primary)],
-                    IsDisabled = IsDisabled(entry, now),
-                    Uid = entry.Text("uid"),
-                };
-            }
-        }
-
-        return null;
+            OtherKeys = [.. keys.Skip(1)],
+            Further = [.. AllOf(entry).Except(primary)],
+            IsDisabled = isDisabled && !isShared,
+            HasNoLogin = isDisabled && isShared,
+            Target = entry.Text(RoutingAttributes.Target),
+            Ignored = RoutingAttributes.In(entry, AllOf(entry)).Remove(RoutingAttributes.Target),
+            Uid = entry.Text("uid"),
+        };
     }
 
     public DirectoryGroup GroupOf(LdapEntry entry) => new(
-        entry.Name, [.. Addresses(entry, "mail").Union(AllOf(entry))],
-        [.. entry.Texts("member"), .. entry.Texts("uniqueMember").Select(WithoutUid)])
+        entry.Name, AddressesOf(entry), [.. entry.Texts("member"), .. entry.Texts("uniqueMember").Select(WithoutUid)])
     {
         MemberUids = [.. entry.Texts("memberUid")],
+        Ignored = RoutingAttributes.In(entry, AddressesOf(entry)),
     };
+
+    /// <returns>Null if the contact has no SMTP address.</returns>
+    public DirectoryContact? ContactOf(LdapEntry entry)
+    {
+        var target = Addresses(entry, RoutingAttributes.Target).FirstOrDefault();
+        var ignored = RoutingAttributes.In(entry, AddressesOf(entry));
+        return (target ?? Addresses(entry, "mail").FirstOrDefault()) is not { } address ? null
+            : new(entry.Name, address)
+            {
+                Further = AddressesOf(entry),
+                Ignored = target is null ? ignored : ignored.Remove(RoutingAttributes.Target),
+            };
+    }
+
+    public ImmutableArray<string> AddressesOf(LdapEntry entry) => [.. Addresses(entry, "mail").Union(AllOf(entry))];
 
     private static long Number(LdapEntry entry, string attribute) =>
         long.TryParse(entry.Text(attribute), CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -109,6 +135,28 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
 
     private static IEnumerable<string> Addresses(LdapEntry entry, string attribute) =>
         entry.Texts(attribute).Select(SmtpAddress).OfType<string>();
+
+    /// <summary>Lists the entry's ids, the preferred one first.</summary>
+    private IEnumerable<string> KeysOf(LdapEntry entry)
+    {
+        // An entry that was copied from Active Directory to another server may still have its objectGUID.
+        var known = KeyAttributes.Skip(isActiveDirectory ? 0 : 1)
+            .Concat(entry.Attributes.ContainsKey(AuthentikActive) ? ["uid"] : []).ToList();
+        if (settings.IdAttribute is { } chosen)
+        {
+            // The spelling "objectGUID" in a key stands for Active Directory, so other names are in lower case.
+            known.Insert(0, known.Find(name => name.Equals(chosen, StringComparison.OrdinalIgnoreCase))
+                ?? chosen.ToLowerInvariant());
+        }
+
+        foreach (var attribute in known.Distinct())
+        {
+            if (entry.Attributes.GetValueOrDefault(attribute) is [{ Length: > 0 and <= KeyBytesMax } key])
+            {
+                yield return $"{attribute}:{Convert.ToHexStringLower(key.Span)}";
+            }
+        }
+    }
 
     private IEnumerable<string> AllOf(LdapEntry entry) =>
         settings.AliasAttributes.Prepend(settings.MailAttribute).SelectMany(name => Addresses(entry, name));

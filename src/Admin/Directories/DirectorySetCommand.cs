@@ -39,6 +39,13 @@ internal sealed class DirectorySetCommand
     private readonly Option<string?> _authority = Text(
         "--ca-file", "The root CA of the servers' certificates, in PEM or DER. Default: the system's CAs");
 
+    private readonly Option<string?> _certificate = Text(
+        "--client-cert-file", "The certificate to offer to the servers, in PEM or DER. Default: none");
+
+    private readonly Option<string?> _key = Text(
+        "--client-key-file", "Its private key, in PEM and not encrypted. Default: the certificate's file");
+
+    private readonly Option<string?> _id = Text("--id-attribute", "Holds a user's permanent id. Default: detected");
     private readonly Option<string?> _users = Text("--user-filter", "Selects the users (RFC 4515). Default: all");
     private readonly Option<string?> _groups = Text("--group-filter", "Selects the groups (RFC 4515). Default: all");
     private readonly Option<string?> _mail = Text("--mail-attribute", "Holds a user's address. Default: mail");
@@ -53,7 +60,7 @@ internal sealed class DirectorySetCommand
 
     private readonly Option<int?> _limit = new("--suspend-limit")
     {
-        Description = "How many users one sync may suspend without asking. Default (-1): a tenth, but 5 to 500",
+        Description = $"How many users one sync may suspend without asking. Default (-1): {SyncLimits.DefaultText}",
     };
 
     private readonly Option<string?> _local = Text(
@@ -68,7 +75,8 @@ internal sealed class DirectorySetCommand
             "Connects a tenant to a directory, or changes the given settings. An empty value restores the default")
         {
             set._tenant, set._servers, set._domain, set._base, set._bind, set._passwordFile, set._passwordInput,
-            set._authority, set._users, set._groups, set._mail, set._aliases, set._interval, set._limit, set._local,
+            set._authority, set._certificate, set._key, set._users, set._groups, set._id, set._mail, set._aliases,
+            set._interval, set._limit, set._local,
         };
         command.SetExamples(
             "directory set --tenant Smith --bind-dn mail@smith.example --ca-file smith-ca.cer",
@@ -127,7 +135,7 @@ internal sealed class DirectorySetCommand
         {
             throw new CommandException(
                 ExitCode.NoInput,
-                $"{path} has no certificate in PEM or DER. Export the CA as X.509 (.cer), not .p7b or .pfx.");
+                $"{path} has no certificate in PEM or DER. Export it as X.509 (.cer), not .p7b or .pfx.");
         }
     }
 
@@ -138,7 +146,12 @@ internal sealed class DirectorySetCommand
             ? ReadCertificates(file) : arguments.GetValue(_authority),
         arguments.GetValue(_users), arguments.GetValue(_groups), arguments.GetValue(_mail),
         arguments.GetValue(_aliases) is [_, ..] aliases ? aliases : null, arguments.GetValue(_interval),
-        arguments.GetValue(_limit), arguments.GetValue(_local) is { } local ? local == "keep" : null);
+        arguments.GetValue(_limit), arguments.GetValue(_local) is { } local ? local == "keep" : null,
+        arguments.GetValue(_id),
+        arguments.GetValue(_certificate) is { Length: > 0 } own
+            ? ReadCertificates(own) : arguments.GetValue(_certificate),
+        (arguments.GetValue(_key) ?? arguments.GetValue(_certificate)) is { Length: > 0 } key
+            ? Decode(ReadFile(key)) : null);
 
     private string? ReadPassword(ParseResult arguments, Terminal terminal)
     {

@@ -146,6 +146,7 @@ internal sealed class DirectorySync(
             SyncReport.Done, null, request.DryRun, time.GetUtcNow(), 0, null, 0, 0, new(), [], 0, [])
         {
             Relink = request.Relink,
+            Divert = request.Divert,
         };
         var written = new List<SyncStep>();
         try
@@ -156,8 +157,8 @@ internal sealed class DirectorySync(
 
             // A large plan takes a while, and must not occupy a thread of the store or the network.
             var plan = await Task.Factory.StartNew(
-                () => new SyncPlan(contents, tenant, settings.KeepLocalUsers, request.Relink), cancellationToken,
-                TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                () => new SyncPlan(contents, tenant, settings.KeepLocalUsers, request.Relink, request.Divert),
+                cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             var stop = plan.ReasonToStop(settings.SuspendLimit, request.Confirm);
             report = report with
             {

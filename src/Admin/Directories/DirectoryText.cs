@@ -15,10 +15,12 @@ internal static class DirectoryText
         ("Search base", settings.SearchBase),
         ("User filter", settings.UserFilter?.ReplaceLineEndings(" ") ?? "default"),
         ("Group filter", settings.GroupFilter?.ReplaceLineEndings(" ") ?? "default"),
+        ("Client certificate", settings.ClientCertificate is { } chain ? Authorities(chain) : "none"),
+        ("Id attribute", settings.IdAttribute ?? "detected"),
         ("Mail attribute", settings.MailAttribute),
         ("Alias attributes", string.Join(' ', settings.AliasAttributes)),
         ("Interval", Interval(settings)),
-        ("Suspension limit", settings.SuspendLimit?.ToString(CultureInfo.InvariantCulture) ?? "a tenth, but 5 to 500"),
+        ("Suspension limit", settings.SuspendLimit?.ToString(CultureInfo.InvariantCulture) ?? SyncLimits.DefaultText),
         ("Local users", settings.KeepLocalUsers ? "are kept local" : "are linked to the entry with their address"),
     ];
 

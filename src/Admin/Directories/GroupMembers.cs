@@ -48,7 +48,7 @@ internal sealed class GroupMembers
         }
     }
 
-    /// <returns>The sorted addresses, or null if there are more than an alias can have.</returns>
+    /// <returns>The sorted addresses, or null if some are unknown or there are more than an alias can have.</returns>
     /// <exception cref="LdapException">All groups together are too large.</exception>
     public ImmutableArray<string>? RecipientsOf(DirectoryGroup group)
     {
@@ -57,6 +57,11 @@ internal sealed class GroupMembers
         var waiting = new Queue<DirectoryGroup>([group]);
         while (waiting.TryDequeue(out var next))
         {
+            if (next.IsIncomplete)
+            {
+                return null;
+            }
+
             var (direct, nested) = _members[next];
             Count(1 + nested.Length + Math.Min(direct.Length, AliasTargets.CountMax));
             foreach (var address in direct)

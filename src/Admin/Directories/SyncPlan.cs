@@ -23,7 +23,9 @@ internal sealed class SyncPlan
 
     /// <param name="keepsLocalUsers">Skips an entry whose address belongs to a local user.</param>
     /// <param name="relinks">Gives an entry the mailbox of a vanished entry that had the same address.</param>
-    public SyncPlan(DirectoryContents directory, TenantContents tenant, bool keepsLocalUsers, bool relinks)
+    /// <param name="diverts">Follows targetAddress even for a mailbox that exists here.</param>
+    public SyncPlan(
+        DirectoryContents directory, TenantContents tenant, bool keepsLocalUsers, bool relinks, bool diverts = false)
     {
         (_directory, _tenant) = (directory, tenant);
         foreach (var domain in tenant.Domains)
@@ -37,17 +39,19 @@ internal sealed class SyncPlan
         // The order decides conflicts, so it must not depend on the server. Enabled users get the free places first.
         List<Person> people =
         [
-            .. directory.Users.DistinctBy(static user => user.Key).OrderBy(static user => user.IsDisabled)
+            .. directory.Users.OrderBy(static user => user.IsDisabled)
                 .ThenBy(static user => user.Key, StringComparer.Ordinal)
+                .ThenBy(static user => user.Name, StringComparer.Ordinal)
                 .Select(user => new Person(user, Hosted(user.Primary), Hosted(user.Further)))
                 .Where(static person => person.Candidates.Count > 0),
         ];
-        Users = people.Count;
         Match(people);
+        Users = people.Count;
         Rename(people);
         Place(people.Where(static person => person.Address is null), keepsLocalUsers, relinks);
         SuspendAndResume();
-        PlanAliases(people.FindAll(static person => person.Address is not null));
+        var placed = people.FindAll(static person => person.Address is not null);
+        PlanAliases(placed, PlanForwarding(placed, diverts));
 
         // Renames keep their order, because one may free the address of the next.
         Steps =
@@ -69,23 +73,8 @@ internal sealed class SyncPlan
 
     private SyncWarnings Warnings => _directory.Warnings;
 
-    /// <summary>Says why the steps need a confirmation. Returns null if they do not.</summary>
-    /// <param name="limit">How many users, and how many aliases, may go. Null: a tenth, but 5 to 500.</param>
-    /// <param name="confirmed">The number of suspensions and removals that the administrator has accepted.</param>
-    public string? ReasonToStop(int? limit, int confirmed)
-    {
-        var suspended = Steps.Count(static step => step.Action == SyncAction.Suspend);
-        var removed = Steps.Count(static step => step.Action == SyncAction.RemoveAlias);
-        var active = _tenant.Users.Count(static user => user is { Key: not null, IsSuspended: false });
-        var aliases = _tenant.Aliases.Count(static alias => alias.IsFromDirectory);
-        return suspended + removed <= confirmed ? null
-            : suspended > LimitOf(active) || (suspended > 0 && Users == 0)
-                ? $"The sync would suspend {suspended} of {active} users."
-            : removed > LimitOf(aliases) ? $"The sync would remove {removed} of {aliases} aliases."
-            : null;
-
-        int LimitOf(int total) => limit ?? Math.Clamp(total / 10, 5, 500);
-    }
+    /// <inheritdoc cref="SyncLimits.ReasonToStop"/>
+    public string? ReasonToStop(int? limit, int confirmed) => SyncLimits.ReasonToStop(this, _tenant, limit, confirmed);
 
     private List<HostedAddress> Hosted(ImmutableArray<string> addresses)
     {
@@ -115,20 +104,61 @@ internal sealed class SyncPlan
         return hosted;
     }
 
+    /// <summary>Returns null, without a warning, for an address outside the tenant's domains.</summary>
+    private HostedAddress? HostedOrNull(string address) =>
+        MailAddressText.TrySplitNew(address, false, out var localPart, out var name, out _)
+        && _domains.TryGetValue(DomainName.ToAscii(name), out var domain) ? new(domain, localPart) : null;
+
+    private void WarnOfIgnored(HostedAddress address, IEnumerable<string> attributes)
+    {
+        foreach (var attribute in attributes)
+        {
+            Warnings.Add(address.ToString(), RoutingAttributes.Warning(attribute));
+        }
+    }
+
     private bool IsLocalAlias(HostedAddress address) =>
         _aliases.GetValueOrDefault(address) is { IsFromDirectory: false };
 
     private void Match(List<Person> people)
     {
-        var byKey = people.ToDictionary(static person => person.Entry.Key);
-        foreach (var user in _tenant.Users)
+        // Of several entries with one id, the user's own is the one that has the user's address.
+        var byKey = people.SelectMany(static person => person.Entry.OtherKeys.Add(person.Entry.Key)
+            .Select(key => (Key: key, Person: person))).ToLookup(static one => one.Key, static one => one.Person);
+        foreach (var user in _tenant.Users.Where(static user => user.Key is not null))
         {
-            if (user.Key is not null && byKey.Remove(user.Key, out var person))
+            if (byKey[user.Key!].Where(static one => one.User is null)
+                .MaxBy(one => one.Candidates.Contains(user.Address)) is { } person)
             {
-                (person.User, person.Address) = (user, user.Address);
-                _entries[user.Id] = person;
+                Pair(person, user);
             }
         }
+
+        var taken = people.Where(static one => one.User is not null).Select(static one => one.Entry.Key).ToHashSet();
+        foreach (var person in people.Where(static one => one.User is null))
+        {
+            if (person.Entry.Key.Length > 0 && taken.Add(person.Entry.Key))
+            {
+                continue;
+            }
+
+            // A user whose entry has lost its id is still in the directory, and keeps getting mail.
+            person.IsUnusable = true;
+            if (person.Entry.Key.Length == 0 && _holders.GetValueOrDefault(person.Candidates[0]) is { Key: { } } user
+                && !_entries.ContainsKey(user.Id))
+            {
+                Pair(person, user);
+            }
+
+            Warnings.Add($"{person.Candidates[0]} ({person.Entry.Name})", person.Entry.Key.Length == 0
+                ? "The entry has no permanent id that the bind account can read, so it gets no new mailbox or login."
+                : "Skipped, because another entry has the same permanent id.");
+        }
+
+        _ = people.RemoveAll(static person => person is { IsUnusable: true, User: null });
+
+        void Pair(Person person, StoredUser user) =>
+            (person.User, person.Address, _entries[user.Id]) = (user, user.Address, person);
     }
 
     private void Rename(List<Person> people)
@@ -165,7 +195,12 @@ internal sealed class SyncPlan
                 (_holders[to], person.Address, moved[from]) = (person.User, to, to);
 
                 // The rename replaces an alias at the new address, and takes the user's forwarding along.
-                _ = (_holders.Remove(from), _aliases.Remove(from), _aliases.Remove(to));
+                _ = (_holders.Remove(from), _aliases.Remove(to));
+                if (_aliases.Remove(from, out var forwarding))
+                {
+                    _aliases[to] = forwarding with { Address = to };
+                }
+
                 person = waiting[from].FirstOrDefault();
             }
         }
@@ -204,6 +239,7 @@ internal sealed class SyncPlan
             _steps.Add(new(user is null ? SyncAction.Add : SyncAction.Link, person.Address)
             {
                 User = user, Key = person.Entry.Key, IsDisabled = person.Entry.IsDisabled,
+                HasNoLogin = person.Entry.HasNoLogin,
             });
             if (user is null)
             {
@@ -229,22 +265,102 @@ internal sealed class SyncPlan
             {
                 _steps.Add(new(SyncAction.Resume, person.Address!) { User = user });
             }
+
+            if (person is { Entry: { IsDisabled: false, HasNoLogin: var hasNoLogin } } && hasNoLogin != user.HasNoLogin)
+            {
+                _steps.Add(new(SyncAction.SetLogin, person.Address!) { User = user, HasNoLogin = hasNoLogin });
+            }
         }
     }
 
-    private void PlanAliases(List<Person> people)
+    /// <returns>The addresses of the users whose forwarding from the directory must not be removed.</returns>
+    private HashSet<HostedAddress> PlanForwarding(List<Person> people, bool diverts)
     {
-        var wanted = new Dictionary<HostedAddress, ImmutableArray<string>>();
-
-        // An address that two entries list stays where it points now.
-        foreach (var (address, targets) in RequestedAliases(people).OrderBy(one => !IsStored(one.Address, one.Targets)))
+        // A user who has vanished is suspended and forwards nothing. The forwarding applies again on return.
+        HashSet<HostedAddress> kept =
+            [.. _tenant.Users.Where(user => !_entries.ContainsKey(user.Id)).Select(static user => user.Address)];
+        var added = new Dictionary<HostedAddress, string>();
+        foreach (var person in people)
         {
-            if (IsLocalAlias(address) && IsStored(address, targets))
+            var address = person.Address!;
+            WarnOfIgnored(address, person.Entry.Ignored);
+            if (TargetOf(person) is not { } target)
             {
                 continue;
             }
 
-            if (_holders.ContainsKey(address) || IsLocalAlias(address) || !wanted.TryAdd(address, targets))
+            _ = kept.Add(address);
+            if (person.User is null)
+            {
+                added[address] = target;
+            }
+            else if (IsStored(address, [target]))
+            {
+                continue;
+            }
+            else if (IsLocalAlias(address))
+            {
+                Warnings.Add(
+                    $"{address} to {target}", "targetAddress is ignored, because the user has local forwarding.");
+            }
+            else if (diverts || _aliases.ContainsKey(address))
+            {
+                _steps.Add(new(SyncAction.Forward, address) { User = person.User, Targets = [target] });
+            }
+            else
+            {
+                Warnings.Add(
+                    $"{address} to {target}",
+                    "The mail stays here although the entry has a targetAddress, because the mailbox exists already. "
+                    + "To forward it, sync with --divert.");
+            }
+        }
+
+        for (var index = 0; index < _steps.Count; index++)
+        {
+            if (_steps[index] is { Action: SyncAction.Add } step && added.TryGetValue(step.Address, out var target))
+            {
+                _steps[index] = step with { Targets = [target] };
+            }
+        }
+
+        return kept;
+    }
+
+    /// <summary>Returns where the user's mail should go, or null if it stays here.</summary>
+    private string? TargetOf(Person person)
+    {
+        if (person.Entry.Target is not { } value)
+        {
+            return null;
+        }
+
+        if (DirectorySchema.SmtpAddress(value) is not { } target
+            || !MailAddressText.TrySplitNew(target, false, out _, out _, out _))
+        {
+            WarnOfIgnored(person.Address!, [RoutingAttributes.Target]);
+            return null;
+        }
+
+        return HostedOrNull(target) is { } hosted
+            && (hosted == person.Address || person.Primary.Contains(hosted) || person.Further.Contains(hosted))
+            ? null : target;
+    }
+
+    private void PlanAliases(List<Person> people, HashSet<HostedAddress> forwarded)
+    {
+        var wanted = new Dictionary<HostedAddress, SyncStep>();
+
+        // An address that two entries list stays where it points now.
+        foreach (var alias in RequestedAliases(people).OrderBy(one => !IsStored(one.Address, one.Targets)))
+        {
+            var address = alias.Address;
+            if (IsLocalAlias(address) && IsStored(address, alias.Targets))
+            {
+                continue;
+            }
+
+            if (_holders.ContainsKey(address) || IsLocalAlias(address) || !wanted.TryAdd(address, alias))
             {
                 Warnings.Add(address.ToString(), "No alias was made, because a user or another alias has the address.");
             }
@@ -255,28 +371,42 @@ internal sealed class SyncPlan
         {
             if (_steps[index] is { Action: SyncAction.Rename } step && wanted.Remove(step.User!.Address, out var kept))
             {
-                _steps[index] = step with { Targets = kept };
+                _steps[index] = step with { Targets = kept.Targets, IsGroup = kept.IsGroup };
             }
         }
 
-        _steps.AddRange(_aliases.Values.Where(alias => alias.IsFromDirectory && !wanted.ContainsKey(alias.Address))
+        _steps.AddRange(_aliases.Values.Where(alias => alias.IsFromDirectory && !wanted.ContainsKey(alias.Address)
+                && !forwarded.Contains(alias.Address))
             .Select(static alias => new SyncStep(SyncAction.RemoveAlias, alias.Address)));
-        _steps.AddRange(wanted.Where(alias => !IsStored(alias.Key, alias.Value))
-            .Select(static alias => new SyncStep(SyncAction.SetAlias, alias.Key) { Targets = alias.Value }));
+        _steps.AddRange(wanted.Values.Where(alias => !IsStored(alias.Address, alias.Targets)
+            || (alias.Targets.Length == 1 && _aliases[alias.Address].IsGroup != alias.IsGroup)));
     }
 
     private bool IsStored(HostedAddress address, ImmutableArray<string> targets) =>
         _aliases.TryGetValue(address, out var alias)
         && alias.Targets.SequenceEqual(targets, StringComparer.OrdinalIgnoreCase);
 
-    private IEnumerable<(HostedAddress Address, ImmutableArray<string> Targets)> RequestedAliases(List<Person> people)
+    private IEnumerable<SyncStep> RequestedAliases(List<Person> people)
     {
         foreach (var person in people)
         {
             foreach (var address in person.Primary.Union(person.Further).Where(one => one != person.Address))
             {
-                yield return (address, [person.Address!.ToString()]);
+                yield return new(SyncAction.SetAlias, address) { Targets = [person.Address!.ToString()] };
             }
+        }
+
+        foreach (var alias in _directory.Contacts.OrderBy(static one => one.Name, StringComparer.Ordinal)
+            .SelectMany(AliasesOf))
+        {
+            yield return alias;
+        }
+
+        foreach (var address in _directory.Unsupported.Select(HostedOrNull).OfType<HostedAddress>().Distinct()
+            .Where(one => !IsLocalAlias(one) && !_holders.ContainsKey(one)))
+        {
+            Warnings.Add(
+                address.ToString(), "Skipped, because it is a dynamic group or a public folder. Add an alias.");
         }
 
         var members = new GroupMembers(_directory, people.Select(static one => (one.Entry, one.Address!.ToString())));
@@ -288,11 +418,13 @@ internal sealed class SyncPlan
             }
 
             Groups++;
+            WarnOfIgnored(first, group.Ignored);
             var recipients = members.RecipientsOf(group);
             if (recipients is null or [])
             {
                 Warnings.Add(first.ToString(), recipients is null
-                    ? $"Skipped, because the group has more than {AliasTargets.CountMax} recipients."
+                    ? $"Skipped, because the group has more than {AliasTargets.CountMax} recipients, or some of "
+                        + "its members cannot be read."
                     : "The group has no alias, because none of its members has a mailbox.");
             }
 
@@ -300,10 +432,25 @@ internal sealed class SyncPlan
             {
                 if ((recipients ?? _aliases.GetValueOrDefault(address)?.Targets) is [_, ..] targets)
                 {
-                    yield return (address, targets);
+                    yield return new(SyncAction.SetAlias, address) { Targets = targets, IsGroup = true };
                 }
             }
         }
+    }
+
+    /// <summary>A contact's addresses in the tenant's domains lead to its address elsewhere.</summary>
+    private IEnumerable<SyncStep> AliasesOf(DirectoryContact contact)
+    {
+        var target = HostedOrNull(contact.Address);
+        var addresses = Hosted([.. contact.Further.Where(one => HostedOrNull(one) is not null)]).Distinct().ToList();
+        var isValid = MailAddressText.TrySplitNew(contact.Address, false, out _, out _, out _);
+        if (addresses is [var first, ..])
+        {
+            WarnOfIgnored(first, isValid ? contact.Ignored : contact.Ignored.Union([RoutingAttributes.Target]));
+        }
+
+        return addresses.Where(address => isValid && address != target)
+            .Select(address => new SyncStep(SyncAction.SetAlias, address) { Targets = [contact.Address] });
     }
 
     /// <summary>A user in the directory, with those addresses that are in the tenant's domains.</summary>
@@ -313,6 +460,9 @@ internal sealed class SyncPlan
         public List<HostedAddress> Candidates => Primary.Count > 0 ? Primary : Further;
 
         public StoredUser? User { get; set; }
+
+        /// <summary>The entry has no id of its own.</summary>
+        public bool IsUnusable { get; set; }
 
         /// <summary>The user's address after the sync, or null if the entry gets no mailbox.</summary>
         public HostedAddress? Address { get; set; }

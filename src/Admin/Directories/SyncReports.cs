@@ -20,7 +20,8 @@ internal static class SyncReports
             Counts = new(
                 kinds[SyncAction.Add].Count(), kinds[SyncAction.Link].Count(), kinds[SyncAction.Rename].Count(),
                 kinds[SyncAction.Suspend].Count(), kinds[SyncAction.Resume].Count(), kinds[SyncAction.SetAlias].Count(),
-                kinds[SyncAction.RemoveAlias].Count()),
+                kinds[SyncAction.RemoveAlias].Count(), kinds[SyncAction.Forward].Count(),
+                kinds[SyncAction.SetLogin].Count()),
             Changes = [.. kinds.SelectMany(static kind => kind.Take(ChangesPerKind)).Select(Describe)],
         };
     }
@@ -38,7 +39,13 @@ internal static class SyncReports
     {
         var (action, detail) = step.Action switch
         {
-            SyncAction.Add => ("add", step.IsDisabled ? "suspended" : ""),
+            SyncAction.Add => ("add", string.Join(", ", ((string[])
+            [
+                step.IsDisabled ? "suspended" : step.HasNoLogin ? "without a login" : "",
+                .. step.Targets.Select(static target => $"forwarded to {target}"),
+            ]).Where(static part => part.Length > 0))),
+            SyncAction.SetLogin => step.HasNoLogin ? ("close-login", "a shared mailbox or a room") : ("open-login", ""),
+            SyncAction.Forward => ("forward", step.Targets[0]),
             SyncAction.Link => ("link", step.User!.Key is null ? "the local password is deleted" : "to a new entry"),
             SyncAction.Rename =>
                 ("rename", $"was {step.User!.Address}{(step.Targets.IsEmpty ? "" : ", now an alias")}"),

@@ -29,8 +29,12 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
     private Stream _stream = Stream.Null;
     private int _id;
     private bool _isUsable;
+    private int _pageSizeMax = int.MaxValue;
 
     public LdapServer Server => server;
+
+    /// <summary>The certificate to offer if the server asks for one.</summary>
+    public SslStreamCertificateContext? ClientCertificate { get; init; }
 
     /// <summary>How many more bytes the server may send.</summary>
     public long BytesLeft { get; set; } = 256 << 10;
@@ -78,25 +82,16 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
     /// <param name="found">Gets each <see cref="LdapEntry"/> and <see cref="LdapReference"/>.</param>
     public async Task SearchAsync(LdapSearch search, Action<LdapResponse> found, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> cookie = default;
-        do
+        var result = await ReadFirstPageAsync(search, found, cancellationToken);
+        while (result is { Code: LdapCode.Success, Cookie.IsEmpty: false } && search.PageSize > 0 && _pageSizeMax > 0)
         {
-            var result = await RunAsync(
-                async stop =>
-                {
-                    await _stream.WriteAsync(LdapRequests.Search(++_id, search, cookie), stop);
-                    LdapResponse response;
-                    while ((response = await ReadAsync(stop)) is not LdapResult)
-                    {
-                        found(response);
-                    }
-
-                    return Expect(response, LdapOperation.SearchDone);
-                },
-                search.PageSize > 0 ? timeout * PageTimeouts : timeout, cancellationToken);
-            cookie = result.Code == LdapCode.Success ? result.Cookie : throw SearchFailure(search, result);
+            result = await ReadPageAsync(search, result.Cookie, found, cancellationToken);
         }
-        while (!cookie.IsEmpty && search.PageSize > 0);
+
+        if (result.Code != LdapCode.Success)
+        {
+            throw SearchFailure(search, result);
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -139,12 +134,66 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
                 $"{start} was cut short by the server ({result.Describe()}). Raise the bind account's limits; in "
                 + "OpenLDAP, set size.prtotal=unlimited.",
             _ => $"{start} failed ({result.Describe()}).",
-        });
+        })
+        {
+            Code = result.Code,
+        };
     }
 
     private static LdapResult Expect(LdapResponse response, LdapOperation operation) =>
         response is LdapResult result && result.Operation == operation
             ? result : throw new LdapException("The server's reply does not belong to the request.");
+
+    /// <summary>
+    /// A server may refuse the page size, or end the first page at its own limit. The search then starts again with
+    /// smaller pages and, as the last resort, without any.
+    /// </summary>
+    private async Task<LdapResult> ReadFirstPageAsync(
+        LdapSearch search, Action<LdapResponse> found, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (size, count, held) = (Math.Min(search.PageSize, _pageSizeMax), 0, new List<LdapResponse>());
+            var result = await ReadPageAsync(search, default, Hold, cancellationToken);
+            if (size == 0 || count > size || result.Code is not (LdapCode.AdminLimitExceeded
+                or LdapCode.SizeLimitExceeded or LdapCode.UnwillingToPerform))
+            {
+                held.ForEach(found);
+                return result;
+            }
+
+            _pageSizeMax = count > 0 && count < size ? count : size / 2;
+
+            // A server that sends more than a page ignores paging, so nothing will be read again.
+            void Hold(LdapResponse response)
+            {
+                held.Add(response);
+                count += response is LdapEntry ? 1 : 0;
+                if (size == 0 || count > size)
+                {
+                    held.ForEach(found);
+                    held.Clear();
+                }
+            }
+        }
+    }
+
+    private Task<LdapResult> ReadPageAsync(
+        LdapSearch search, ReadOnlyMemory<byte> cookie, Action<LdapResponse> found,
+        CancellationToken cancellationToken) => RunAsync(
+            async stop =>
+            {
+                var limited = search with { PageSize = Math.Min(search.PageSize, _pageSizeMax) };
+                await _stream.WriteAsync(LdapRequests.Search(++_id, limited, cookie), stop);
+                LdapResponse response;
+                while ((response = await ReadAsync(stop)) is not LdapResult)
+                {
+                    found(response);
+                }
+
+                return Expect(response, LdapOperation.SearchDone);
+            },
+            search.PageSize > 0 ? timeout * PageTimeouts : timeout, cancellationToken);
 
     private async Task HandshakeAsync(X509Certificate2Collection authorities, CancellationToken stop)
     {
@@ -166,6 +215,7 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
                 {
                     TargetHost = server.Host,
                     CertificateChainPolicy = policy,
+                    ClientCertificateContext = ClientCertificate,
 
                     // A session that was verified with one tenant's CA must not be resumed for another tenant.
                     AllowTlsResume = false,
@@ -176,10 +226,20 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
-            throw new LdapException(
-                fault ?? $"The TLS handshake failed. Check that the port is for TLS: {e.GetBaseException().Message}");
+            throw new LdapException(fault ?? ClientCertificateFault(e)
+                ?? $"The TLS handshake failed. Check that the port is for TLS: {e.GetBaseException().Message}");
         }
     }
+
+    /// <summary>With TLS 1.3, the server's alert arrives only at the first read.</summary>
+    private string? ClientCertificateFault(Exception failure) =>
+        failure.GetBaseException().Message is var text && text.Contains("alert", StringComparison.Ordinal)
+        && (text.Contains("certificate", StringComparison.Ordinal)
+            || text.Contains("unknown ca", StringComparison.Ordinal))
+            ? ClientCertificate is null
+                ? "The server requires a client certificate. Add one to the directory's settings."
+                : $"The server refused the client certificate: {text}"
+            : null;
 
     private string? CertificateFault(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         errors == SslPolicyErrors.None ? null
@@ -247,10 +307,13 @@ internal sealed class LdapConnection(LdapServer server, TimeSpan timeout, TimePr
         {
             throw new LdapException($"The connection failed: {e.Message}.");
         }
-        catch (IOException)
+        catch (IOException e)
         {
-            throw new LdapException(_stream is SslStream ? "The server closed the connection."
-                : "The server closed the connection. Check whether the port needs ldaps://.");
+            throw new LdapException(_stream is not SslStream
+                ? "The server closed the connection. Check whether the port needs ldaps://."
+                : ClientCertificateFault(e) ?? (_messages == 0
+                    ? "The server closed the connection. Check whether it needs a client certificate."
+                    : "The server closed the connection."));
         }
     }
 }

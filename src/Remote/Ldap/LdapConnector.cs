@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.Actors.Accounts;
 using MailCluster.Remote.Dns;
@@ -30,6 +31,8 @@ internal sealed record LdapTarget(
 {
     /// <summary>Not public, so that ToString leaves it out.</summary>
     internal string BindPassword { get; init; } = "";
+
+    internal SslStreamCertificateContext? ClientCertificate { get; init; }
 }
 
 /// <summary>Finds a directory's servers, keeps connections out of special networks, and fails over.</summary>
@@ -67,8 +70,13 @@ internal sealed class LdapConnector(IDnsLookup dns, LdapOptions options, TimePro
             catch (Exception e) when (e is LdapException or OperationCanceledException)
             {
                 _failures.Set((target.Domain, server), time.GetTimestamp());
-                cancellationToken.ThrowIfCancellationRequested();
                 faults.Add($"{server}: {e.Message}");
+                if (e is LdapException { IsFinal: true })
+                {
+                    throw new LdapException(faults[^1]) { IsFinal = true };
+                }
+
+                cancellationToken.ThrowIfCancellationRequested();
             }
         }
 
@@ -112,7 +120,10 @@ internal sealed class LdapConnector(IDnsLookup dns, LdapOptions options, TimePro
         authorities.ImportFromPem(target.CaCertificates);
         for (var index = 0; ; index++)
         {
-            var connection = new LdapConnection(server, options.Timeout, time);
+            var connection = new LdapConnection(server, options.Timeout, time)
+            {
+                ClientCertificate = target.ClientCertificate,
+            };
             var isOpen = false;
             try
             {

@@ -135,6 +135,7 @@ internal sealed record LdapResult(int Id, LdapOperation Operation, LdapCode Code
     public ReadOnlyMemory<byte> Cookie { get; init; }
 
     public string Describe() => $"LDAP result {(int)Code}" + (Enum.IsDefined(Code) ? $", {Code}" : "")
+        + (ActiveDirectoryCodes.MeaningOf(Diagnostic) is { } meaning ? $", because {meaning}" : "")
         + (Diagnostic.Length > 0 ? $": {LdapException.Quote(Diagnostic)}" : "");
 }
 

@@ -82,6 +82,13 @@ internal static class SecretColumns
             "Directory users cannot log in until \"mailcluster directory set\" has stored the password again.",
     };
 
+    public static readonly SecretColumn DirectoryClientKey = new("tenant_directory", "client_key", "LDAP client keys")
+    {
+        NumberKeys = ["tenant"],
+        DiscardBySetting = "client_key = NULL",
+        AfterDiscard = "Directory users cannot log in until \"mailcluster directory set\" has stored the key again.",
+    };
+
     public static readonly SecretColumn CalendarUrl = new("published_calendar", "secret", "published calendar URLs")
     {
         NumberKeys = ["mailbox", "collection", "is_busy_only"],
@@ -97,6 +104,7 @@ internal static class SecretColumns
         CertificateKey,
         CertificateOrderKey,
         DirectoryPassword,
+        DirectoryClientKey,
         CalendarUrl,
     ];
 }

@@ -18,11 +18,12 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
     private const int PageRows = 2000;
 
     private const string ListUsers =
-        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended FROM account "
-        + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
+        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended, directory_no_login "
+        + "FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
 
     private const string ListAliases =
-        "SELECT l.local_part, l.from_directory, t.target FROM (SELECT folded, local_part, from_directory FROM alias "
+        "SELECT l.local_part, l.from_directory, t.target, l.from_group "
+        + "FROM (SELECT folded, local_part, from_directory, from_group FROM alias "
         + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3) l JOIN alias_target t ON t.domain = $1 "
         + "AND t.folded = l.folded ORDER BY l.folded, t.position";
 
@@ -37,6 +38,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
 
     private const string Resume =
         Changed + "suspended = FALSE, directory_suspended = 0" + OfUser + " AND directory_suspended = 1";
+
+    private const string SetLogin = Changed + "directory_no_login = $3" + OfUser;
 
     // App passwords share the salt of the password, so it stays while there are any.
     private const string Link =
@@ -82,7 +85,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
                     ListUsers,
                     row => new StoredUser(
                         row.Number(0), new(domain, row.Text(1)), row.IsNull(2) ? null : row.Text(2),
-                        row.Number(3) != 0, row.Number(4) != 0),
+                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0),
                     domain.Id.Value, after, PageRows).ConfigureAwait(false);
                 users.AddRange(page);
                 after = page.Length < PageRows ? null : page[^1].Address.Name;
@@ -91,10 +94,11 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             for (string? after = ""; after is not null;)
             {
                 var rows = await ListAsync(
-                    ListAliases, static row => (Alias: (row.Text(0), row.Number(1) != 0), Target: row.Text(2)),
+                    ListAliases,
+                    static row => (Alias: (row.Text(0), row.Number(1) != 0, row.Number(3) != 0), Target: row.Text(2)),
                     domain.Id.Value, after, BatchRows).ConfigureAwait(false);
-                aliases.AddRange(rows.GroupBy(static row => row.Alias, static row => row.Target).Select(
-                    alias => new StoredAlias(new(domain, alias.Key.Item1), [.. alias], alias.Key.Item2)));
+                aliases.AddRange(rows.GroupBy(static row => row.Alias, static row => row.Target).Select(alias =>
+                    new StoredAlias(new(domain, alias.Key.Item1), [.. alias], alias.Key.Item2, alias.Key.Item3)));
                 after = rows.IsEmpty ? null : aliases[^1].Address.Name;
             }
         }
@@ -157,12 +161,35 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
         _ = await RemoveAliasesAsync(session, domain, NamesOf(batch)).ConfigureAwait(false);
         var taken = await session.TakenNamesAsync(domain.Id, NamesOf(batch)).ConfigureAwait(false);
         var done = batch.FindAll(step => !taken.Contains(step.Address.Name));
-        await session.InsertAliasesAsync(domain.Id, done.Select(static step => (step.Address.LocalPart, step.Targets)))
-            .ConfigureAwait(false);
-        _ = await session.RunAsync(
-            "UPDATE alias SET from_directory = 1 WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value,
-            NamesOf(done)).ConfigureAwait(false);
+        await InsertAliasesAsync(session, domain, done).ConfigureAwait(false);
         return done;
+    }
+
+    /// <summary>Skips a user who has been renamed meanwhile, or who has been given local forwarding.</summary>
+    private static async ValueTask<List<SyncStep>> ForwardAsync(
+        ISqlSession session, DomainRecord domain, List<SyncStep> batch)
+    {
+        var free = (await session.ListAsync(
+            "SELECT a.id, a.folded FROM account a WHERE a.domain = $1 AND a.folded = ANY ($2) AND NOT EXISTS "
+            + "(SELECT 1 FROM alias l WHERE l.domain = $1 AND l.folded = a.folded AND l.from_directory = 0)",
+            static row => (row.Number(0), row.Text(1)), domain.Id.Value, NamesOf(batch)).ConfigureAwait(false))
+            .ToHashSet();
+        var done = batch.FindAll(step => free.Contains((step.User!.Id, step.Address.Name)));
+        _ = await RemoveAliasesAsync(session, domain, NamesOf(done)).ConfigureAwait(false);
+        await InsertAliasesAsync(session, domain, done).ConfigureAwait(false);
+        return done;
+    }
+
+    private static async ValueTask InsertAliasesAsync(ISqlSession session, DomainRecord domain, List<SyncStep> steps)
+    {
+        await session.InsertAliasesAsync(domain.Id, steps.Select(static step => (step.Address.LocalPart, step.Targets)))
+            .ConfigureAwait(false);
+        foreach (var kind in steps.GroupBy(static step => step.IsGroup))
+        {
+            _ = await session.RunAsync(
+                "UPDATE alias SET from_directory = 1, from_group = $3 WHERE domain = $1 AND folded = ANY ($2)",
+                domain.Id.Value, NamesOf(kind), kind.Key ? 1L : 0L).ConfigureAwait(false);
+        }
     }
 
     /// <summary>The steps list the targets to change. A search for them would make a mass rename quadratic.</summary>
@@ -218,6 +245,12 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             return await session.RunAsync(Link, user, domain, step.Key, step.Address.Name).ConfigureAwait(false) > 0;
         }
 
+        if (step.Action == SyncAction.SetLogin)
+        {
+            _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user).ConfigureAwait(false);
+            return await session.RunAsync(SetLogin, user, domain, step.HasNoLogin ? 1L : 0L).ConfigureAwait(false) > 0;
+        }
+
         var sql = step.Action == SyncAction.Suspend ? Suspend : Resume;
         return await session.RunAsync(sql, user, domain).ConfigureAwait(false) > 0;
     }
@@ -232,6 +265,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
                 return await RenameAsync(session, domain, batch).ConfigureAwait(false);
             case SyncAction.SetAlias:
                 return await SetAliasesAsync(session, domain, batch).ConfigureAwait(false);
+            case SyncAction.Forward:
+                return await ForwardAsync(session, domain, batch).ConfigureAwait(false);
             case SyncAction.RemoveAlias:
                 var removed = await RemoveAliasesAsync(session, domain, NamesOf(batch)).ConfigureAwait(false);
                 return batch.FindAll(step => removed.Contains(step.Address.Name));
@@ -261,6 +296,15 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             done.Select(static step =>
                 new NewAccount(step.Address.LocalPart, Suspended: step.IsDisabled, DirectoryKey: step.Key)),
             time.GetUtcNow()).ConfigureAwait(false);
+        await InsertAliasesAsync(session, domain, done.FindAll(static step => !step.Targets.IsEmpty))
+            .ConfigureAwait(false);
+        if (NamesOf(done.Where(static step => step.HasNoLogin)) is [_, ..] shared)
+        {
+            _ = await session.RunAsync(
+                "UPDATE account SET directory_no_login = 1 WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value,
+                shared).ConfigureAwait(false);
+        }
+
         return done;
     }
 }

@@ -17,9 +17,11 @@ internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)
 
 /// <param name="Key">The id of the user's directory entry, or null for a local user.</param>
 internal sealed record StoredUser(
-    long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false);
+    long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false,
+    bool HasNoLogin = false);
 
-internal sealed record StoredAlias(HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory);
+internal sealed record StoredAlias(
+    HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory, bool IsGroup = false);
 
 internal readonly record struct StoredTarget(HostedAddress Alias, int Position, string Target);
 
@@ -39,8 +41,14 @@ internal enum SyncAction
     /// <summary>An existing user becomes the user of a directory entry, and loses the local password.</summary>
     Link,
     Add,
+
+    /// <summary>Closes the login of a shared mailbox, or opens it again.</summary>
+    SetLogin,
     Resume,
     SetAlias,
+
+    /// <summary>Forwards a user's mail, by an alias with the user's own address.</summary>
+    Forward,
 }
 
 /// <param name="Address">The address of the user or alias after the step.</param>
@@ -55,7 +63,16 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
     /// <summary>The entry is disabled, so Add creates the user as suspended.</summary>
     public bool IsDisabled { get; init; }
 
-    /// <summary>The alias's targets. For Rename, they are those of an alias that replaces the old address.</summary>
+    /// <summary>For Add and SetLogin: the user receives mail, but cannot log in.</summary>
+    public bool HasNoLogin { get; init; }
+
+    /// <summary>For SetAlias: the alias is that of a group.</summary>
+    public bool IsGroup { get; init; }
+
+    /// <summary>
+    /// The alias's targets. For Rename, they are those of an alias that replaces the old address. For Add, they are
+    /// the new user's forwarding.
+    /// </summary>
     public ImmutableArray<string> Targets { get; init; } = [];
 
     /// <summary>For Rename, the targets of aliases and forwarding that have the old address.</summary>

@@ -11,7 +11,11 @@ namespace MailCluster.Storage.Stores;
 /// <param name="Problem">Why the last sync failed or stopped, or null.</param>
 internal sealed record TenantDirectoryRow(
     TenantId Tenant, string TenantName, string Settings, byte[]? BindPassword, DateTimeOffset? NextSync,
-    DateTimeOffset ClaimedUntil, DateTimeOffset? LastSuccess, string? Report, string? Problem);
+    DateTimeOffset ClaimedUntil, DateTimeOffset? LastSuccess, string? Report, string? Problem)
+{
+    /// <summary>The key of the client certificate, encrypted with the master key.</summary>
+    public byte[]? ClientKey { get; init; }
+}
 
 /// <summary>The right to sync one tenant. A change of its settings or a later claim ends it.</summary>
 internal sealed record SyncClaim(TenantDirectoryRow Directory, long Token);
@@ -26,13 +30,13 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
 
     private const string Rows =
         "SELECT d.tenant, t.name, d.settings, d.bind_password, d.next_sync, d.claimed_until, d.last_success, "
-        + "d.report, d.problem FROM tenant_directory d JOIN tenant t ON t.id = d.tenant ";
+        + "d.report, d.problem, d.client_key FROM tenant_directory d JOIN tenant t ON t.id = d.tenant ";
 
     private const string Upsert =
-        "INSERT INTO tenant_directory (tenant, settings, bind_password, next_sync) SELECT id, $2, $3, "
-        + "nullif(CAST($4 AS bigint), -1) FROM tenant WHERE id = $1 ON CONFLICT (tenant) DO UPDATE SET "
+        "INSERT INTO tenant_directory (tenant, settings, bind_password, next_sync, client_key) SELECT id, $2, $3, "
+        + "nullif(CAST($4 AS bigint), -1), $5 FROM tenant WHERE id = $1 ON CONFLICT (tenant) DO UPDATE SET "
         + "settings = excluded.settings, bind_password = excluded.bind_password, next_sync = excluded.next_sync, "
-        + "claim = 0, claimed_until = 0";
+        + "client_key = excluded.client_key, claim = 0, claimed_until = 0";
 
     private const string Schedule =
         "SELECT d.tenant, CASE WHEN d.claimed_until > d.next_sync THEN d.claimed_until ELSE d.next_sync END AS due "
@@ -72,9 +76,14 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
 
     public Task<DirectoryChange> SetAsync(
         TenantId tenant, string settings, byte[]? bindPassword, TimeSpan? interval,
+        CancellationToken cancellationToken) =>
+        SetAsync(tenant, settings, bindPassword, null, interval, cancellationToken);
+
+    public Task<DirectoryChange> SetAsync(
+        TenantId tenant, string settings, byte[]? bindPassword, byte[]? clientKey, TimeSpan? interval,
         CancellationToken cancellationToken) => engine.ChangeAsync(
             new ChangeNotice(""),
-            session => session.ChangeRowAsync(Upsert, tenant.Value, settings, bindPassword, After(interval)),
+            session => session.ChangeRowAsync(Upsert, tenant.Value, settings, bindPassword, After(interval), clientKey),
             cancellationToken);
 
     /// <summary>Removes the settings. The users and aliases stay as local ones, without passwords.</summary>
@@ -151,7 +160,10 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
     private static TenantDirectoryRow Read(ISqlRow row) => new(
         new TenantId(row.Number(0)), row.Text(1), row.Text(2), row.IsNull(3) ? null : row.Octets(3),
         row.IsNull(4) ? null : row.Time(4), row.Time(5), row.IsNull(6) ? null : row.Time(6),
-        row.IsNull(7) ? null : row.Text(7), row.IsNull(8) ? null : row.Text(8));
+        row.IsNull(7) ? null : row.Text(7), row.IsNull(8) ? null : row.Text(8))
+    {
+        ClientKey = row.IsNull(9) ? null : row.Octets(9),
+    };
 
     private long After(TimeSpan? interval) => interval is { } span ? Now + (long)span.TotalMilliseconds : -1;
 }

@@ -116,6 +116,26 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
     }
 
     [Fact]
+    public async Task Forwarding_closed_logins_and_groups_are_stored()
+    {
+        var claim = await StartAsync();
+        var alice = await StoredAsync("alice");
+        var forward = new SyncStep(SyncAction.Forward, At("alice")) { User = alice, Targets = ["first@far.test"] };
+
+        await WriteAsync(claim, Add("room") with { HasNoLogin = true, Targets = ["room@far.test"] });
+        await WriteAsync(claim, forward);
+        await WriteAsync(claim, forward with { Targets = ["second@far.test"] });
+        await WriteAsync(claim, SetAlias("all", "alice") with { IsGroup = true });
+
+        Assert.Equal(["room@far.test"], await TargetsAsync("room"));
+        Assert.Equal(["second@far.test"], await TargetsAsync("alice"));
+        Assert.Equal("all", (await Syncs.ReadAsync(Tenant, Token)).Aliases.Single(one => one.IsGroup).Address.Name);
+        Assert.False((await FindAsync("room"))!.HasPassword);
+        await WriteAsync(claim, new SyncStep(SyncAction.SetLogin, At("room")) { User = await StoredAsync("room") });
+        Assert.True((await FindAsync("room"))!.HasPassword);
+    }
+
+    [Fact]
     public async Task The_settings_go_with_their_tenant()
     {
         await Store.Tenants.AddAsync("empty", new(), Token);

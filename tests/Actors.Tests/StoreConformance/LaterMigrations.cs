@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoDirectoryRouting +
         UndoLocalCopies +
         UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
         + UndoCalendars + UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor
@@ -21,6 +22,10 @@ internal static class LaterMigrations
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
 
     private const string UndoLocalCopies = "DROP TABLE body_tail; ALTER TABLE spool DROP COLUMN other_recipients; ";
+
+    private const string UndoDirectoryRouting =
+        "ALTER TABLE tenant_directory DROP COLUMN client_key; ALTER TABLE account DROP COLUMN directory_no_login; "
+        + "ALTER TABLE alias DROP COLUMN from_group; ";
 
     private const string UndoSendingPolicy =
         "DROP TABLE source_address; DROP TABLE tenant_sending; DROP TABLE account_sending; "

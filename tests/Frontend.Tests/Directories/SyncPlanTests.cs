@@ -125,7 +125,7 @@ public sealed class SyncPlanTests
     {
         Entry("a", "ann");
         Entry("b", "bob");
-        _directory.Contacts.Add(("cn=far", "far@elsewhere.test"));
+        _directory.Contacts.Add(new("cn=far", "far@elsewhere.test"));
         _directory.Groups.Add(new("cn=all", ["all@x.test"], ["CN=Inner", "cn=a", "cn=printer"]));
         _directory.Groups.Add(new("cn=inner", [], ["cn=all", "cn=a", "cn=b", "cn=far"]));
         Assert.Equal(["add ann", "add bob", "set-alias all ann, bob, far@elsewhere.test"], Steps());
@@ -138,7 +138,7 @@ public sealed class SyncPlanTests
         keys.ForEach(key => Entry(key, key));
         keys.ForEach(key => Stored(key, key));
         _directory.Groups.Add(new("cn=all", ["all@x.test"], keys.ConvertAll(static key => $"cn={key}")));
-        Alias("all", true, "u1@x.test");
+        _aliases.Add(new(new(Domain, "all"), ["u1@x.test"], IsFromDirectory: true, IsGroup: true));
         Assert.Empty(Steps());
         Assert.Contains("more than 1000 recipients", Warnings, StringComparison.Ordinal);
     }
@@ -149,7 +149,13 @@ public sealed class SyncPlanTests
     [InlineData(100, 11, null, 11, false)]
     [InlineData(100, 12, null, 11, true)]
     [InlineData(100, 1, 0, 0, true)]
-    [InlineData(10, 5, null, 0, false)]
+    [InlineData(20, 5, null, 0, false)]
+    [InlineData(10, 5, null, 0, true)]
+    [InlineData(6, 5, null, 0, true)]
+    [InlineData(6, 5, 5, 0, false)]
+    [InlineData(6, 3, null, 0, true)]
+    [InlineData(6, 2, null, 0, false)]
+    [InlineData(2, 1, null, 0, false)]
     [InlineData(2, 2, null, 0, true)]
     public void Many_suspensions_need_a_confirmation(int users, int gone, int? limit, int confirmed, bool stops)
     {
@@ -163,6 +169,90 @@ public sealed class SyncPlanTests
         }
 
         Assert.Equal(stops, Plan().ReasonToStop(limit, confirmed) is not null);
+    }
+
+    [Theory]
+    [InlineData(4, 1, false)]
+    [InlineData(4, 2, true)]
+    [InlineData(1, 1, true)]
+    public void Losing_many_of_few_groups_needs_a_confirmation(int groups, int gone, bool stops)
+    {
+        string[] further = [.. Enumerable.Range(0, 20).Select(static number => $"a{number}")];
+        Entry("a", "ann", further);
+        Stored("ann", "a");
+        Array.ForEach(further, name => Alias(name, true, "ann@x.test"));
+        for (var number = 0; number < groups; number++)
+        {
+            _aliases.Add(new(new(Domain, $"g{number}"), ["ann@x.test"], IsFromDirectory: true, IsGroup: true));
+            _directory.Groups.AddRange(number < gone ? [] : [new($"cn=g{number}", [$"g{number}@x.test"], ["cn=a"])]);
+        }
+
+        Assert.Equal(
+            stops ? $"The sync would remove {gone} of {groups} group addresses." : null, Plan().ReasonToStop(null, 0));
+    }
+
+    [Fact]
+    public void A_target_address_forwards_a_new_user_but_an_existing_one_only_on_request()
+    {
+        foreach (var name in (string[])["new", "old", "local", "moved"])
+        {
+            _directory.Users.Add(new(name, $"cn={name}", [$"{name}@x.test"]) { Target = $"SMTP:{name}@far.test" });
+        }
+
+        _directory.Users.Add(new("own", "cn=own", ["own@x.test"]) { Target = "smtp:Own@x.test" });
+        Array.ForEach(["old", "local", "moved", "own"], name => Stored(name, name));
+        Alias("local", false, "home@far.test");
+        Alias("moved", true, "before@far.test");
+
+        Assert.Equal(["add new forwarded to new@far.test", "forward moved moved@far.test"], Steps());
+        Assert.Matches("(?s)local forwarding.*old@far.test: The mail stays here.*--divert", Warnings);
+        Assert.Equal(
+            ["new", "moved", "old"],
+            new SyncPlan(_directory, new([Domain], _users, _aliases, 9), false, false, diverts: true).Steps
+                .Select(static step => step.Address.Name));
+    }
+
+    [Fact]
+    public void Forwarding_follows_a_rename_outlasts_an_absence_and_ends_with_its_attribute()
+    {
+        _directory.Users.Add(new("a", "cn=a", ["lee@x.test"]) { Target = "ann@far.test" });
+        Entry("b", "bob");
+        Array.ForEach(["ann", "bob", "cat"], name => Stored(name, name[..1]));
+        Array.ForEach(["ann", "bob", "cat"], name => Alias(name, true, $"{name}@far.test"));
+        Assert.Equal(["suspend cat not in the directory", "rename lee was ann", "remove-alias bob"], Steps());
+    }
+
+    [Fact]
+    public void A_contact_gets_aliases_but_never_takes_a_mailbox()
+    {
+        Stored("ann", null);
+        _directory.Contacts.Add(new("cn=c", "c@far.test") { Further = ["c@far.test", "adviser@x.test", "ann@x.test"] });
+        Assert.Equal(["set-alias adviser c@far.test"], Steps());
+        Assert.StartsWith(
+            "ann@x.test: No alias", Assert.Single(_directory.Warnings.ToLines()), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_entry_without_an_id_is_skipped_and_its_user_stays()
+    {
+        Entry("", "ann", "lee");
+        Entry("", "new");
+        _directory.Users.Add(new("uuid", "cn=b", ["bob@x.test"]) { OtherKeys = ["b"] });
+        Stored("ann", "a");
+        Stored("bob", "b");
+        Alias("lee", true, "ann@x.test");
+        Assert.Empty(Steps());
+        Assert.Equal(2, _directory.Warnings.Count);
+    }
+
+    [Fact]
+    public void A_group_whose_members_cannot_all_be_read_keeps_its_alias()
+    {
+        Entry("a", "ann");
+        Stored("ann", "a");
+        _directory.Groups.Add(new("cn=all", ["all@x.test"], ["cn=a"]) { IsIncomplete = true });
+        _aliases.Add(new(new(Domain, "all"), ["ann@x.test", "bob@x.test"], IsFromDirectory: true));
+        Assert.Empty(Steps());
     }
 
     private void Entry(string key, string name, params string[] further) => _directory.Users.Add(

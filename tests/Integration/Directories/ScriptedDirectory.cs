@@ -38,6 +38,9 @@ internal sealed class ScriptedDirectory : IDisposable
 
     public ConcurrentQueue<string> Passwords { get; } = [];
 
+    /// <summary>Maps a password to the reply to its bind. Null leaves the bind unanswered.</summary>
+    public Func<string, byte[]?> Bind { get; set; } = static _ => Result(0, operation: 1);
+
     /// <summary>Maps the requested attributes to the replies. The default result is success.</summary>
     public Func<string[], IEnumerable<byte[]>> Search { get; set; } = static _ => [];
 
@@ -59,11 +62,12 @@ internal sealed class ScriptedDirectory : IDisposable
     public static byte[] Reference(string url) =>
         Write(19, writer => writer.WriteOctetString(Encoding.UTF8.GetBytes(url)));
 
-    public static byte[] Result(byte code, string? referral = null, int operation = 5) => Write(operation, writer =>
+    public static byte[] Result(
+        byte code, string? referral = null, int operation = 5, string text = "") => Write(operation, writer =>
     {
         writer.WriteEncodedValue([0x0A, 1, code]);
         writer.WriteOctetString([]);
-        writer.WriteOctetString([]);
+        writer.WriteOctetString(Encoding.UTF8.GetBytes(text));
         if (referral is not null)
         {
             using AsnWriter.Scope urls = writer.PushSequence(new(TagClass.ContextSpecific, 3));
@@ -155,8 +159,9 @@ internal sealed class ScriptedDirectory : IDisposable
 
         if (tag.TagValue == 0)
         {
-            Passwords.Enqueue(Encoding.UTF8.GetString(body.ReadOctetString(body.PeekTag())));
-            return [Result(0, operation: 1)];
+            string password = Encoding.UTF8.GetString(body.ReadOctetString(body.PeekTag()));
+            Passwords.Enqueue(password);
+            return Bind(password) is { } reply ? [reply] : [];
         }
 
         List<string> attributes = [];

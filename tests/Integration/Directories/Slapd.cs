@@ -15,7 +15,8 @@ internal sealed class Slapd : IDisposable
     private Process? _process;
 
     /// <param name="entries">LDIF, in which BASE stands for the search base.</param>
-    public Slapd(DirectoryAuthority authority, string name, string entries)
+    /// <param name="settings">Further global lines of slapd.conf.</param>
+    public Slapd(DirectoryAuthority authority, string name, string entries, string settings = "")
     {
         Tool.Require("slapd", "ldapmodify");
         _name = name;
@@ -28,6 +29,8 @@ internal sealed class Slapd : IDisposable
             TLSCertificateFile {_place.File("cert.pem")}
             TLSCertificateKeyFile {_place.File("key.pem")}
             sizelimit size.soft=500 size.hard=500 size.prtotal=unlimited
+            TLSCACertificateFile {_place.File("ca.pem")}
+            {settings}
             database mdb
             suffix dc=test
             rootdn cn=admin,dc=test

@@ -8,7 +8,7 @@ internal static partial class PageTable
         new("/tenant/directory?tenant={tenant}", Who.Staff,
             new FormRow("save", Who.Admins, "servers=ldap.{domain}&account=cn%3Dreader&password=secret&interval=off"),
             new FormRow("test", Who.Admins), new FormRow("preview", Who.Admins), new FormRow("sync", Who.Admins),
-            new FormRow("relink", Who.Admins), new FormRow("remove", Who.Admins))
+            new FormRow("relink", Who.Admins), new FormRow("divert", Who.Admins), new FormRow("remove", Who.Admins))
         {
             Prepare = static async tenant =>
             {

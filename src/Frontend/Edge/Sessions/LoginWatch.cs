@@ -85,7 +85,8 @@ internal sealed class LoginWatch : IDisposable
     /// </summary>
     private async ValueTask<bool> IsActiveAsync(SaslIdentity user) =>
         await _directory.FindLoginAsync(user.Address, CancellationToken.None).ConfigureAwait(false)
-            is { Suspended: false } account && account.Id == user.Account && account.Tenant == user.Tenant;
+            is { Suspended: false, HasNoLogin: false } account && account.Id == user.Account
+        && account.Tenant == user.Tenant;
 
     private void OnChanged(string domain)
     {
