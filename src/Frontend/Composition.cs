@@ -261,6 +261,7 @@ internal static class Composition
             provider.GetRequiredService<LocalCopies>())
         {
             Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
+            Notices = provider.GetRequiredService<Actors.Sending.LimitNotices>(),
         });
 
     private static void AddQuotas(IServiceCollection services, StorageQuotaOptions options)

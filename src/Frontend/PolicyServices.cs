@@ -1,3 +1,4 @@
+using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Policy;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Edge.Policy;
@@ -19,6 +20,8 @@ internal static class PolicyServices
         services.AddSingleton<DnsLists>().AddSingleton<Greylist>().AddSingleton<ListOwners>();
         services.AddSingleton<RecipientProbe>().AddSingleton<RelayRecipients>();
         services.AddSingleton<RecipientChecks>().AddSingleton<JunkSorter>().AddSingleton<SortedDelivery>();
+        services.AddSingleton<RemoteQuarantine>();
+        services.AddSingleton<Func<IRemoteQuarantine>>(provider => provider.GetRequiredService<RemoteQuarantine>);
         services.AddSingleton<IncomingPolicy>().AddHostedService<JunkExpiry>();
     }
 }

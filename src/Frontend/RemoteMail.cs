@@ -4,11 +4,13 @@ using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Cluster;
@@ -59,7 +61,7 @@ internal static class RemoteMail
             provider.GetRequiredService<RecipientRoutes>(), provider.GetRequiredService<IMailStore>().Bodies,
             provider.GetRequiredService<ISpoolStore>(), hostName, mail.Queue,
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILoggerFactory>()));
+            provider.GetRequiredService<ILoggerFactory>()) { Owners = provider.GetRequiredService<MailboxOwners>() });
 
         services.AddSingleton(new DnsOptions { Servers = mail.Resolvers, Trust = mail.ResolverTrust })
             .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>().AddSingleton<ClientNames>();
@@ -104,7 +106,8 @@ internal static class RemoteMail
             mail.Queue with { FirstLookDelay = FirstLookDelay },
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>(),
-            provider.GetRequiredService<SenderStatusCheck>()));
+            provider.GetRequiredService<SenderStatusCheck>(), provider.GetRequiredService<ForwardingBudgets>(),
+            provider.GetRequiredService<UnbouncedMail>()));
         services.AddSingleton<UnsentMailWatch>();
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
         services.AddSingleton(RecordsOf).AddSingleton(_ => HostsOf(options));

@@ -2,6 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Admin;
@@ -23,6 +24,8 @@ internal static class SendingServices
         services.AddSingleton<SendingMetrics>().AddSingleton<SendingStore>().AddSingleton<SendingPolicy>();
         services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
         services.AddSingleton<RecipientLimits>().AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
+        services.AddSingleton<MailboxOwners>().AddSingleton<ForwardingBudgets>().AddSingleton<LimitNotices>();
+        services.AddSingleton<UnbouncedMail>();
         services.AddSingleton(provider => new LocalAddresses(
             options.Outbound.SourceNetworks, provider.GetRequiredService<TimeProvider>()));
         services.AddKeyedSingleton<INodeAnswerer, SourceAddressAnswerer>(SourceAddressAnswerer.Kind);
@@ -49,6 +52,7 @@ internal static class SendingServices
         provider.GetRequiredService<TimeProvider>())
     {
         Policy = provider.GetRequiredService<SendingPolicy>(),
+        Border = new(provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<SenderListStore>()),
     };
 
     private static ElsewhereRows Rows(IServiceProvider provider) => new(

@@ -1,19 +1,22 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 
 namespace MailCluster.Storage;
 
 /// <summary>Maps the columns of a spool row to a queued message, on both engines.</summary>
 internal static class SpoolColumns
 {
-    /// <summary>The column list that <see cref="Read"/> expects.</summary>
+    /// <summary>The column list that <see cref="Read(ISqlRow)"/> expects.</summary>
     public const string Names =
         "id, mailbox, body, octets, wire_octets, sender, recipient, body_type, CAST(smtputf8 AS integer), "
         + "authenticated_user, queued, attempts, next_attempt, last_error, traits, destination, tenant, marks, "
-        + "notify, orcpt, ret, envid, forwarded_by, other_recipients";
+        + "notify, orcpt, ret, envid, forwarded_by, origin, route, alias_target, other_recipients";
 
-    public static SpoolRow Read(ISqlRow row) => new(
+    public static SpoolRow Read(ISqlRow row) => Read(row, OriginText.ReadOrigin(TextOrNull(row, 23)));
+
+    private static SpoolRow Read(ISqlRow row, MailOrigin? origin) => new(
         new SpoolId(row.Number(0)),
         new MailboxId(row.Number(1)),
         new BodyId(row.Number(2)),
@@ -24,7 +27,9 @@ internal static class SpoolColumns
         {
             Wishes = SpoolText.Wishes(
                 TextOrNull(row, 18), TextOrNull(row, 19), TextOrNull(row, 20), TextOrNull(row, 21)),
-            Others = SpoolText.Others(TextOrNull(row, 23)),
+            Origin = origin,
+            AliasTarget = TextOrNull(row, 25),
+            Others = SpoolText.Others(TextOrNull(row, 26)),
         },
         DateTimeOffset.FromUnixTimeMilliseconds(row.Number(10)),
         (int)row.Number(11),
@@ -33,9 +38,9 @@ internal static class SpoolColumns
         (MessageTraits)row.Number(14))
     {
         Remote = row.IsNull(15) ? null
-            : new RemoteCopy(
+            : RemoteCopy.Stored(
                 new QueueKey(row.Text(15), new TenantId(row.Number(16))), (SpoolMarks)row.Number(17),
-                TextOrNull(row, 22)),
+                TextOrNull(row, 22), origin, OriginText.ReadRoute(TextOrNull(row, 24))),
     };
 
     private static string? TextOrNull(ISqlRow row, int column) => row.IsNull(column) ? null : row.Text(column);

@@ -6,7 +6,9 @@ namespace MailCluster.Storage;
 /// </remarks>
 internal static class SpoolSql
 {
-    /// <summary>Selects the columns that <see cref="SpoolColumns.Read"/> expects. Append a WHERE clause.</summary>
+    /// <summary>
+    /// Selects the columns that <see cref="SpoolColumns.Read(ISqlRow)"/> expects. Append a WHERE clause.
+    /// </summary>
     public const string Rows = $"SELECT {SpoolColumns.Names} FROM spool ";
 
     public const string Find = Rows + "WHERE id = $1";

@@ -66,12 +66,15 @@ internal static class SpoolText
         '\n',
         others.Select(static other => string.Join(
             ' ', Uri.EscapeDataString(other.Address), Notify(other.Notify),
-            Uri.EscapeDataString(other.Original ?? ""))));
+            Uri.EscapeDataString(other.Original ?? ""), Uri.EscapeDataString(other.AliasTarget ?? ""))));
 
     public static OtherRecipient[]? Others(string? text) => text?.Split('\n')
         .Select(static line => Array.ConvertAll(line.Split(' '), Uri.UnescapeDataString))
         .Select(static parts => new OtherRecipient(
-            parts[0], Wishes(parts[1], null, null, null).Notify, parts[2].Length == 0 ? null : parts[2])).ToArray();
+            parts[0], Wishes(parts[1], null, null, null).Notify, parts[2].Length == 0 ? null : parts[2])
+        {
+            AliasTarget = parts is [_, _, _, { Length: > 0 } target, ..] ? target : null,
+        }).ToArray();
 
     /// <summary>
     /// Replaces NUL characters in text from a remote server or client. PostgreSQL cannot store them ("Character Types",

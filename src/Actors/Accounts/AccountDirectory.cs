@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -66,7 +67,7 @@ public sealed class AccountDirectory : IDisposable
             }
 
             return AddressName.TryFold(localPart, domain, out var name)
-                ? await ResolveAsync(name, cancellationToken)
+                ? await ResolveAsync(name, localPart, cancellationToken)
                 : Unknown;
         }
         catch (StoreUnavailableException)
@@ -205,7 +206,7 @@ public sealed class AccountDirectory : IDisposable
             _ when await IsSuspendedAsync(name, entry, cancellationToken) => Disabled,
             { Alias: null } => null,
             { Alias.LocalPart: AliasRecord.CatchAll } => Unknown,
-            _ => await FollowAsync(name, entry, cancellationToken) switch
+            _ => await FollowAsync(name, address.LocalPart, entry, cancellationToken) switch
             {
                 { MetSuspended: true } => Disabled,
                 { MetAbsent: true } => Unknown,
@@ -214,12 +215,34 @@ public sealed class AccountDirectory : IDisposable
         };
     }
 
+    /// <summary>
+    /// Returns the tenant of a recipient's domain. A bare postmaster belongs to the host's first domain.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<TenantId?> FindTenantAsync(SmtpPath recipient, CancellationToken cancellationToken) =>
+        (recipient.Domain is { } domain
+            ? await FindHostedAsync(domain, cancellationToken) : await HostDomainAsync(cancellationToken))?.Tenant;
+
+    /// <summary>Returns the alias and the user that the mail for a name goes to first.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<(AliasRecord? Alias, AccountRecord? Account)> FindEntryAsync(
+        AddressName name, CancellationToken cancellationToken)
+    {
+        var (alias, account) = await FindRecipientAsync(name, cancellationToken);
+        return (alias, account);
+    }
+
+    internal AliasExpansion NewExpansion(TenantId tenant) =>
+        new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax);
+
     public void Dispose() => _store.Changed -= Drop;
 
-    private async ValueTask<RecipientVerdict> ResolveAsync(AddressName name, CancellationToken cancellationToken)
+    /// <param name="spelling">The local part before it was folded, which a wildcard alias passes on.</param>
+    private async ValueTask<RecipientVerdict> ResolveAsync(
+        AddressName name, string spelling, CancellationToken cancellationToken)
     {
         var entry = await FindRecipientAsync(name, cancellationToken);
-        var verdict = entry.Alias is not null ? await ExpandActiveAsync(name, entry, cancellationToken)
+        var verdict = entry.Alias is not null ? await ExpandActiveAsync(name, spelling, entry, cancellationToken)
             : await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
             : entry.Mailbox ?? Unknown;
         if (!name.IsPostmaster || verdict is RecipientVerdict.Local or RecipientVerdict.Unavailable)
@@ -239,29 +262,34 @@ public sealed class AccountDirectory : IDisposable
     /// that the mail is read.
     /// </summary>
     private async ValueTask<RecipientVerdict> ExpandActiveAsync(
-        AddressName name, NameEntry entry, CancellationToken cancellationToken)
+        AddressName name, string spelling, NameEntry entry, CancellationToken cancellationToken)
     {
         if (!await IsSuspendedAsync(name, entry, cancellationToken))
         {
-            return await ExpandAsync(name, entry, cancellationToken);
+            return await ExpandAsync(name, spelling, entry, cancellationToken);
         }
 
-        var verdict = name.IsPostmaster ? await ExpandAsync(name, entry, cancellationToken) : Disabled;
+        var verdict = name.IsPostmaster ? await ExpandAsync(name, spelling, entry, cancellationToken) : Disabled;
         return verdict is RecipientVerdict.Local { Mailboxes.IsEmpty: false } local
             ? local with { Elsewhere = [] } : Disabled;
     }
 
     /// <summary>Expands an alias breadth first. Each name is followed only once, so loops terminate.</summary>
     private async ValueTask<AliasExpansion> FollowAsync(
-        AddressName origin, NameEntry first, CancellationToken cancellationToken)
+        AddressName origin, string spelling, NameEntry first, CancellationToken cancellationToken)
     {
-        var expansion = new AliasExpansion(_options.AliasDepthMax, _options.AliasTargetsMax);
-        expansion.Follow(origin, first.Alias!, 0, first.ActiveMailbox);
+        var tenant = (await FindDomainAsync(origin.Domain, cancellationToken))?.Tenant ?? default;
+        var expansion = NewExpansion(tenant);
+        expansion.Follow(
+            origin, spelling, first.Alias!, 0, first.ActiveMailbox,
+            new(RouteKind.Forward, tenant, first.Account?.Id ?? default));
         while (expansion.TryNext(out var target))
         {
+            var mayPassOn = Policy.RelayTarget.Accepts(target.Name.LocalPart);
             if (await FindDomainAsync(target.Name.Domain, cancellationToken) is not { } domain)
             {
-                if (_options.ForwardsElsewhere)
+                // The next server might take a local part that the sender has chosen for a route to another domain.
+                if (_options.ForwardsElsewhere && (mayPassOn || !target.IsWildcard))
                 {
                     expansion.AddElsewhere(target);
                 }
@@ -274,6 +302,7 @@ public sealed class AccountDirectory : IDisposable
             }
 
             var entry = await FindRecipientAsync(target.Name, cancellationToken);
+            expansion.Reach(domain.Tenant, entry.Account);
             if (await IsSuspendedAsync(target.Name, entry, cancellationToken))
             {
                 expansion.MetSuspended = true;
@@ -281,14 +310,16 @@ public sealed class AccountDirectory : IDisposable
             }
             else if (entry.Alias is not null && !target.IsItself)
             {
-                expansion.Follow(target.Name, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner);
+                var user = entry.Account?.Id ?? (domain.Tenant == target.Route.Tenant ? target.Route.User : default);
+                expansion.Follow(
+                    target.Name, target.Path.LocalPart, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner,
+                    new(RouteKind.Forward, domain.Tenant, user));
             }
-            else if (entry.IsAbsent && domain.Relay is not null
-                && Policy.RelayTarget.Accepts(target.Address.AsSpan(0, target.Address.LastIndexOf('@'))))
+            else if (entry.Account is null && domain.Relay is not null && mayPassOn)
             {
                 expansion.AddElsewhere(target with { IsForRelayDomain = true });
             }
-            else if (!expansion.Add(entry.Account))
+            else if (!expansion.Add(entry.Account, target))
             {
                 _metrics.AliasTargetUnresolved();
             }
@@ -298,9 +329,9 @@ public sealed class AccountDirectory : IDisposable
     }
 
     private async ValueTask<RecipientVerdict> ExpandAsync(
-        AddressName origin, NameEntry first, CancellationToken cancellationToken)
+        AddressName origin, string spelling, NameEntry first, CancellationToken cancellationToken)
     {
-        var expansion = await FollowAsync(origin, first, cancellationToken);
+        var expansion = await FollowAsync(origin, spelling, first, cancellationToken);
         if (expansion.LimitExceeded)
         {
             _metrics.AliasLimitExceeded();
@@ -309,28 +340,14 @@ public sealed class AccountDirectory : IDisposable
 
         return expansion switch
         {
-            { Elsewhere.Count: > 0 } => new RecipientVerdict.Local([.. expansion.Mailboxes])
+            { Elsewhere.Count: > 0 } or { Mailboxes.Count: > 0 } => new RecipientVerdict.Local([.. expansion.Mailboxes])
             {
-                Elsewhere = await TargetsAsync(origin, expansion.Elsewhere, cancellationToken),
+                Elsewhere = expansion.Elsewhere.Count == 0 ? [] : expansion.RemoteTargetsOf(origin),
+                Expansion = expansion.Result,
             },
-            { Mailboxes.Count: > 0 } => new RecipientVerdict.Local([.. expansion.Mailboxes]),
             { MetSuspended: true } => Disabled,
             _ => Unknown,
         };
-    }
-
-    /// <param name="alias">The alias that expands to the targets. Mail to them is queued under its tenant.</param>
-    private async ValueTask<ImmutableArray<RemoteTarget>> TargetsAsync(
-        AddressName alias, IReadOnlyList<AliasExpansion.Target> targets, CancellationToken cancellationToken)
-    {
-        var tenant = (await FindDomainAsync(alias.Domain, cancellationToken))?.Tenant ?? default;
-        var forwardedBy = TraceHeaders.AddressOf(new SmtpPath(alias.LocalPart, alias.Domain));
-        return
-        [
-            .. targets.Select(to => new RemoteTarget(
-                to.Address, new QueueKey(DomainName.ToAscii(to.Address[(to.Address.LastIndexOf('@') + 1)..]), tenant),
-                forwardedBy, to.Owner) { IsForRelayDomain = to.IsForRelayDomain }),
-        ];
     }
 
     /// <summary>
@@ -339,6 +356,20 @@ public sealed class AccountDirectory : IDisposable
     /// </summary>
     private async ValueTask<RecipientVerdict> FirstPostmasterAsync(CancellationToken cancellationToken)
     {
+        if (await HostDomainAsync(cancellationToken) is not { } first
+            || !AddressName.TryFold(AddressName.Postmaster, first.Name, out var name))
+        {
+            return Unknown;
+        }
+
+        var entry = await FindNameAsync(name, cancellationToken);
+        var verdict = entry.Alias is null ? Unknown
+            : await ExpandActiveAsync(name, name.LocalPart, entry, cancellationToken);
+        return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
+    }
+
+    private async ValueTask<DomainRecord?> HostDomainAsync(CancellationToken cancellationToken)
+    {
         if (!_first.TryGet(1, out var first))
         {
             var version = _first.Version;
@@ -346,14 +377,7 @@ public sealed class AccountDirectory : IDisposable
             _first.Set(1, first, version);
         }
 
-        if (first.IsEmpty || !AddressName.TryFold(AddressName.Postmaster, first[0].Name, out var name))
-        {
-            return Unknown;
-        }
-
-        var entry = await FindNameAsync(name, cancellationToken);
-        var verdict = entry.Alias is null ? Unknown : await ExpandActiveAsync(name, entry, cancellationToken);
-        return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
+        return first.FirstOrDefault();
     }
 
     /// <summary>Looks up the name itself, then the name without its tag, then the domain's catch-all.</summary>

@@ -1,17 +1,25 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Sending;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>The state of an alias expansion: the targets still to look up and the mailboxes found so far.</summary>
-internal sealed class AliasExpansion(int depthMax, int targetsMax)
+/// <param name="tenant">The tenant of the address that is expanded.</param>
+internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsMax)
 {
     private readonly Queue<Target> _targets = new();
     private readonly HashSet<AddressName> _followed = [];
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
-    private readonly HashSet<string> _seenElsewhere = [];
+    private readonly HashSet<SmtpPath> _seenElsewhere = [];
     private readonly List<Target> _elsewhere = [];
+    private Dictionary<MailboxId, TenantId>? _tenants;
+    private Dictionary<MailboxId, string>? _tagged;
+    private bool _leavesTenant;
     private int _count;
 
     /// <summary>The local mailboxes, in the order found and without duplicates.</summary>
@@ -19,6 +27,10 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
 
     /// <summary>The remote addresses, in the order found and without duplicates.</summary>
     public IReadOnlyList<Target> Elsewhere => _elsewhere;
+
+    /// <summary>Null if the alias neither leaves its tenant nor names a mailbox with a tag.</summary>
+    public AliasResult? Result => _leavesTenant || _tagged is not null
+        ? new(_leavesTenant, _tenants ?? [], _tagged ?? []) : null;
 
     public bool MetSuspended { get; set; }
 
@@ -39,7 +51,10 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
 
     /// <param name="depth">The number of aliases between the recipient and this alias.</param>
     /// <param name="owner">The mailbox of the last user whose forwarding led to this alias, or null.</param>
-    public void Follow(AddressName name, AliasRecord alias, int depth, MailboxId? owner)
+    /// <param name="route">Names the tenant and the user who forward to the targets.</param>
+    /// <param name="spelling">The local part of the name, before it was folded.</param>
+    public void Follow(
+        AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route)
     {
         if (!_followed.Add(name))
         {
@@ -60,19 +75,33 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
                 return;
             }
 
-            if (AddressName.TryParse(address, out var target))
+            // Remote servers may treat local parts as case-sensitive (RFC 5321 §2.4), so the path keeps the spelling.
+            var path = SmtpAddress.Read(address);
+            var isSameName = path.LocalPart == AliasRecord.CatchAll;
+            if (AddressName.TryFold(isSameName ? name.LocalPart : path.LocalPart, path.Domain ?? "", out var target))
             {
-                // Remote servers may treat local parts as case-sensitive (RFC 5321 §2.4), so keep the spelling.
-                var isSameName = target.LocalPart == AliasRecord.CatchAll;
-                target = isSameName ? target with { LocalPart = name.LocalPart } : target;
                 _targets.Enqueue(new Target(
-                    target, isSameName ? target.ToString() : address, depth + 1, target == name, owner));
+                    target, isSameName ? new(spelling, target.Domain) : path, depth + 1, target == name, owner)
+                {
+                    Route = route, IsWildcard = isSameName,
+                });
             }
         }
     }
 
+    /// <summary>Records that a target is in a hosted domain of this tenant.</summary>
+    /// <param name="user">The user who has that address, or null.</param>
+    public void Reach(TenantId reached, AccountRecord? user)
+    {
+        _leavesTenant |= reached != tenant;
+        if (reached != tenant && user is not null)
+        {
+            (_tenants ??= [])[user.Id.Mailbox] = reached;
+        }
+    }
+
     /// <summary>Adds the account's mailbox. Returns false if the account is missing or suspended.</summary>
-    public bool Add(AccountRecord? account)
+    public bool Add(AccountRecord? account, in Target target)
     {
         if (account is null || account.Suspended)
         {
@@ -86,24 +115,62 @@ internal sealed class AliasExpansion(int depthMax, int targetsMax)
             _mailboxes.Add(account.Id.Mailbox);
         }
 
+        // The tag of a wildcard target is the recipient's own.
+        if (!target.IsWildcard && !target.Name.LocalPart.Equals(account.LocalPart, StringComparison.OrdinalIgnoreCase)
+            && target.Name.TryWithoutTag(out _))
+        {
+            (_tagged ??= []).TryAdd(account.Id.Mailbox, SmtpAddress.Write(target.Path));
+        }
+
         return true;
     }
 
     public void AddElsewhere(in Target target)
     {
-        if (_seenElsewhere.Add(target.Address))
+        if (_seenElsewhere.Add(target.Path))
         {
             _elsewhere.Add(target);
         }
     }
 
-    /// <param name="Address">The target as written in the alias.</param>
+    /// <summary>Returns the remote targets of the address, which are queued under its tenant.</summary>
+    public ImmutableArray<RemoteTarget> RemoteTargetsOf(AddressName origin)
+    {
+        var address = SmtpAddress.Write(new(origin.LocalPart, origin.Domain));
+        var untagged = origin.TryWithoutTag(out var plain) ? plain : origin;
+        return [.. _elsewhere.Select(TargetOf)];
+
+        RemoteTarget TargetOf(Target to)
+        {
+            var queue = new QueueKey(DomainName.ToAscii(to.Name.Domain), tenant);
+
+            // The recipient's own copy is not forwarded. Its relay host would take a Delivered-To field for a loop.
+            return to is { IsForRelayDomain: true, IsItself: true } && (to.Name == origin || to.Name == untagged)
+                ? new(address, queue) { IsForRelayDomain = true, IsRelayed = true }
+                : new(SmtpAddress.Write(to.Path), queue, address, to.Owner)
+                {
+                    IsForRelayDomain = to.IsForRelayDomain,
+                    Route = to.Route with
+                    {
+                        Kind = to.IsForRelayDomain ? RouteKind.ForwardToRelayHost : RouteKind.Forward,
+                        HasCopy = _seen.Contains(to.Route.User.Mailbox),
+                    },
+                };
+        }
+    }
+
+    /// <param name="Path">The target as spelled in the alias.</param>
     /// <param name="IsItself">True if the alias lists itself, which means the user of that name.</param>
     /// <param name="Owner">
     /// The mailbox of the last user whose forwarding led to this target, or null if there is none.
     /// </param>
-    public readonly record struct Target(AddressName Name, string Address, int Depth, bool IsItself, MailboxId? Owner)
+    public readonly record struct Target(AddressName Name, SmtpPath Path, int Depth, bool IsItself, MailboxId? Owner)
     {
         public bool IsForRelayDomain { get; init; }
+
+        /// <summary>True if the local part is not the alias's, but the one that the sender has chosen.</summary>
+        public bool IsWildcard { get; init; }
+
+        public MailRoute Route { get; init; }
     }
 }

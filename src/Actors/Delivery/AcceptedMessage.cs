@@ -3,6 +3,7 @@ using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Delivery;
@@ -29,6 +30,12 @@ public sealed record AcceptedMessage(
 {
     /// <summary>The parent tracing span of the delivery, or default if there is none.</summary>
     public ActivityContext Span { get; init; }
+
+    /// <summary>
+    /// Who handed the message in. If it is not set, the envelope decides: only a client that may use the sender can
+    /// have named a remote recipient.
+    /// </summary>
+    internal MailOrigin Origin { get => field ?? OriginOf(Envelope); init; }
 
     /// <summary>The reply of the recipient's Sieve script, if the verdict is Refused.</summary>
     internal SmtpReply? Refusal { get; set; }
@@ -84,4 +91,12 @@ public sealed record AcceptedMessage(
                 .OrderBy(static mailbox => mailbox.Value),
         ],
     };
+
+    private static MailOrigin OriginOf(SmtpTransaction envelope)
+    {
+        var mayRelay = envelope.Recipients.Any(static to => to.Elsewhere is [{ ForwardedBy: null, IsRelayed: false }]);
+        var proof = mayRelay ? AddressProof.Login : AddressProof.None;
+        return envelope.User is { } user ? MailOrigin.Of(user, proof, proof)
+            : mayRelay ? MailOrigin.Host : MailOrigin.Unchecked;
+    }
 }

@@ -4,6 +4,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.Logging;
 
@@ -35,7 +36,7 @@ public sealed class ElsewhereRows(
             return [];
         }
 
-        var envelope = message.Envelope;
+        var (envelope, origin) = (message.Envelope, message.Origin);
         var sender = TraceHeaders.AddressOf(envelope.From);
         var isJunk = (message.Traits & MessageTraits.Junk) != 0;
         var marks = (envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None)
@@ -60,6 +61,7 @@ public sealed class ElsewhereRows(
                 {
                     Wishes = WishesOf(envelope, to, target),
                     Others = Spool.OthersOf(aliases[target.Address]),
+                    Origin = origin,
                 },
                 now,
                 0,
@@ -68,8 +70,7 @@ public sealed class ElsewhereRows(
                 isJunk ? "held: it is junk" : null,
                 message.Traits)
             {
-                Remote = new RemoteCopy(
-                    target.Queue, target.IsRelayed ? marks | SpoolMarks.Relayed : marks, target.ForwardedBy),
+                Remote = RemoteCopy.For(origin, target, marks),
             });
         }
 
@@ -88,30 +89,32 @@ public sealed class ElsewhereRows(
             hour > 0 || day > 0 ? [new StoreOperation.CountSent(user, time.GetUtcNow(), recipients, hour, day)] : []);
     }
 
-    /// <summary>Returns the same rows, held because the store has refused these counts.</summary>
+    /// <summary>Returns whether the row counts against the limits of the user who has submitted it.</summary>
+    internal static bool IsOwn(SpoolRow row) => row.Remote?.Clearance?.Charge.Kind == ChargeKind.OwnLimit;
+
+    /// <summary>Returns the same rows, with the user's own held because the store has refused the counts.</summary>
     internal async ValueTask<ImmutableArray<SpoolRow>> HoldAsync(
         AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> refused) => Hold(
         message, rows,
-        Limits is not null && await Limits.ExplainAsync(refused, rows.Length) == SendingLimit.TenantRecipients);
+        Limits is not null && await Limits.ExplainAsync(refused, rows.Count(IsOwn)) == SendingLimit.TenantRecipients);
 
-    /// <summary>Returns the same rows, held for an administrator.</summary>
-    internal ImmutableArray<SpoolRow> Hold(
-        AcceptedMessage message, ImmutableArray<SpoolRow> rows, bool isTenantLimit = false)
+    private ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows, bool isTenantLimit)
     {
-        metrics.Held(rows.Length);
+        var count = rows.Count(IsOwn);
+        metrics.Held(count);
         var user = message.Envelope.User?.Address ?? "";
         if (isTenantLimit)
         {
-            SendingLog.TenantHeld(_log, user, message.Body.Value, rows.Length);
+            SendingLog.TenantHeld(_log, user, message.Body.Value, count);
         }
         else
         {
-            OutboundLog.Held(_log, user, message.Body.Value, rows.Length);
+            OutboundLog.Held(_log, user, message.Body.Value, count);
         }
 
         return
         [
-            .. rows.Select(row => row with
+            .. rows.Select(row => !IsOwn(row) ? row : row with
             {
                 NextAttempt = null,
                 LastError =

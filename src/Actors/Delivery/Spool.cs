@@ -4,6 +4,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Scheduling;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
@@ -78,6 +79,9 @@ public sealed partial class Spool
     /// <summary>The rows that the metrics do not count as queued.</summary>
     internal Policy.QuarantineSize? Quarantine { get; init; }
 
+    /// <summary>If null, users are not told about sending limits.</summary>
+    internal LimitNotices? Notices { get; init; }
+
     /// <summary>Triggers delivery to these mailboxes after an administrator has made their rows due.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes) => _tells.Wake(mailboxes);
 
@@ -101,13 +105,13 @@ public sealed partial class Spool
     {
         var rows = Rows(message, mailboxes);
         var elsewhere = _elsewhere?.Of(message, _time.GetUtcNow()) ?? [];
-        var counts = !elsewhere.IsEmpty && message.Envelope.User is { } user
-            ? await _elsewhere!.CountAsync(user.Account, user.Tenant, elsewhere.Length) : [];
+        var counts = elsewhere.Count(ElsewhereRows.IsOwn) is > 0 and var own
+            ? await _elsewhere!.CountAsync(message.Origin.User, message.Origin.Tenant, own) : [];
         var ids = rows.Select(static row => row.Id).ToImmutableArray();
         using var wait = rows.IsEmpty ? null : _waits.TryBegin(rows);
         var span = MailSpans.Begin("spool", message.Span);
         var outcome = await CommitAsync(message, [.. rows, .. elsewhere], counts);
-        if (outcome == CommitOutcome.Refused && !elsewhere.IsEmpty)
+        if (outcome == CommitOutcome.Refused && !counts.IsEmpty)
         {
             // The ids are new, so the refusal can only mean that a limit on recipients is exceeded.
             elsewhere = await _elsewhere!.HoldAsync(message, elsewhere, counts);
@@ -125,6 +129,7 @@ public sealed partial class Spool
         Trace(message, rows, "accepted, not in the mailbox yet");
         Trace(message, elsewhere, "accepted, not at its host yet");
         _elsewhere?.Committed(elsewhere);
+        NotifyOfHeld(elsewhere);
         if (rows.IsEmpty)
         {
             return AcceptVerdict.Committed;
@@ -178,6 +183,31 @@ public sealed partial class Spool
         }
 
         _elsewhere?.Committed(rows);
+        NotifyOfHeld(rows);
+    }
+
+    /// <summary>Tells a user about a sending limit, without waiting. The notice is lost if the store fails.</summary>
+    internal void Notify(LimitNotice notice, AccountId user) => _ = NotifyAsync(notice, user);
+
+    private async Task NotifyAsync(LimitNotice notice, AccountId user)
+    {
+        try
+        {
+            await AcceptAsync(Notices is null ? ReportMail.None : await Notices.DraftAsync(notice, user));
+        }
+        catch (Exception failure)
+        {
+            SendingLog.NoticeFailed(_log, failure);
+        }
+    }
+
+    private void NotifyOfHeld(ImmutableArray<SpoolRow> rows)
+    {
+        if (rows.FirstOrDefault(static row => (row.Remote?.Marks & SpoolMarks.HeldByLimit) > 0) is
+            { Remote.Clearance: { } held })
+        {
+            Notify(LimitNotice.Held, held.Charge.User);
+        }
     }
 
     /// <param name="counts">The operations that count the remote recipients against sending limits.</param>
@@ -229,7 +259,12 @@ public sealed partial class Spool
                 {
                     Wishes = WishesOfCopy(envelope, recipient),
                     Others = OthersOf(recipients[mailbox].Select(to => new OtherRecipient(
-                        TraceHeaders.AddressOf(to.Path), WishesOfCopy(envelope, to).Notify, to.OriginalRecipient))),
+                        TraceHeaders.AddressOf(to.Path), WishesOfCopy(envelope, to).Notify, to.OriginalRecipient)
+                    {
+                        AliasTarget = to.Expansion?.TaggedAddressOf(mailbox),
+                    })),
+                    Origin = message.Origin,
+                    AliasTarget = recipient.Expansion?.TaggedAddressOf(mailbox),
                 },
                 now,
                 0,

@@ -79,9 +79,6 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
 
     public MailboxCommand.Deliver Command { get; }
 
-    /// <summary>True if the write batch checks a limit, so that a refusal says nothing about the mailbox.</summary>
-    public bool MayBeRefused { get; init; }
-
     public bool IsShared => _mailboxes.Length > 1;
 
     /// <summary>The reason why a mailbox refused the message. Read it after the write batch has ended.</summary>

@@ -64,7 +64,6 @@ internal static class DeliveryJoins
             Reply = namesKeywords ? MailboxProtocol.Changed.Not(isConflict: false) : MailboxProtocol.Removed.Yes,
             IsAnswered = false,
             IsFiled = true,
-            MayConflict = deliver.MayBeRefused && !namesKeywords,
             Then = then,
         });
     }

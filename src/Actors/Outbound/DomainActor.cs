@@ -439,8 +439,10 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
             }
 
-            return await _parts.Rates.TryTakeAsync(rows[0].Remote!)
-                ? await _parts.Courier.SendAsync(queue, rows, leaving) : SendEnd.TooMany.Instance;
+            // Mail that is stopped must not use up its tenant's rate.
+            var (allowed, end) = await _parts.Courier.AdmitAsync(rows);
+            return end ?? (await _parts.Rates.TryTakeAsync(rows[0].Remote!)
+                ? await _parts.Courier.SendAsync(queue, allowed, leaving) : SendEnd.TooMany.Instance);
         }
         finally
         {

@@ -1,5 +1,7 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound;
@@ -10,16 +12,18 @@ namespace MailCluster.Actors.Outbound;
 /// </summary>
 public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory directory)
 {
+    /// <summary>Rewrites a sender that nobody has proved, also one in a hosted domain (invariant I12).</summary>
     /// <param name="sender">The reverse-path as written in SMTP.</param>
     /// <param name="forwardedBy">The local domain of the alias that forwards the message.</param>
-    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<string> RewriteAsync(
+    public ValueTask<string> RewriteAsync(
         string sender, string forwardedBy, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        var domain = sender[(sender.LastIndexOf('@') + 1)..];
-        var isOurs = domain.Length > 0 && await directory.IsOursAsync(domain, cancellationToken);
-        return rewriting.Rewrite(sender, isOurs, forwardedBy, now);
+        cancellationToken.ThrowIfCancellationRequested();
+        return new(rewriting.Rewrite(sender, isOurs: false, forwardedBy, now));
     }
+
+    /// <inheritdoc cref="OldRows.ClearanceOfAsync"/>
+    internal ValueTask<Clearance?> ClearanceOfAsync(SpoolRow row) => directory.ClearanceOfAsync(row);
 
     /// <summary>
     /// Returns a short reverse-path if a server rejected all recipients in a way that a rewritten address of more than

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
@@ -55,14 +57,40 @@ internal sealed class OutboundDispatcher(
 
     private readonly RowsInTransfer _inTransfer = new();
 
-    /// <param name="rows">Copies of one message from one queue.</param>
+    /// <summary>If null, forwarded and automatic mail has no limit.</summary>
+    public ForwardingBudgets? Budgets { get; init; }
+
+    /// <summary>Defers or drops the rows that a suspension or a forwarding budget stops (invariant I13).</summary>
+    /// <param name="rows">Copies of one message from one queue, with the same clearance.</param>
+    /// <returns>The rows that may be sent, or the end of the attempt if nothing is to be sent now.</returns>
+    public async ValueTask<(ImmutableArray<SpoolRow> Allowed, SendEnd? End)> AdmitAsync(ImmutableArray<SpoolRow> rows)
+    {
+        var (allowed, end) = standings is null ? (rows, null) : await standings.DeferBlockedAsync(rows, this);
+        if (end is not null || Budgets is null || !allowed.Any(ForwardingBudgets.MustCount))
+        {
+            return (allowed, end);
+        }
+
+        try
+        {
+            var above = await Budgets.CountAsync([.. allowed.Where(ForwardingBudgets.MustCount)]);
+            allowed = allowed.RemoveAll(above.Contains);
+            return !above.IsEmpty && !await StopAsync(above) ? ([], SendEnd.Untouched.Instance)
+                : (allowed, allowed.IsEmpty ? SendEnd.Deferred.Instance : null);
+        }
+        catch (StoreUnavailableException)
+        {
+            return ([], SendEnd.Untouched.Instance);
+        }
+    }
+
+    /// <param name="rows">The rows that <see cref="AdmitAsync"/> has allowed.</param>
     public async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
         _inTransfer.Add(rows);
         try
         {
-            var (allowed, end) = standings is null ? (rows, null) : await standings.DeferBlockedAsync(rows, this);
-            return end ?? await SendNotedAsync(queue, allowed, leaving);
+            return await SendNotedAsync(queue, rows, leaving);
         }
         finally
         {
@@ -92,24 +120,58 @@ internal sealed class OutboundDispatcher(
                 : Task.CompletedTask));
     }
 
+    /// <summary>
+    /// Drops rows above their budget, or delays them until the next clock hour. Their senders get no delay notice,
+    /// which would use the same budget.
+    /// </summary>
+    /// <returns>False if nothing was written.</returns>
+    private async Task<bool> StopAsync(ImmutableArray<SpoolRow> rows)
+    {
+        var (now, remote) = (time.GetUtcNow(), rows[0].Remote!);
+        var isDropped = remote.Clearance!.Charge.Kind == ChargeKind.BudgetOrDrop;
+        if (!isDropped && now - rows[0].Queued >= options.Lifetime)
+        {
+            return await DeferAsync(rows, "", new(0, "4.7.1", ForwardingBudgets.Reached)) is not SendEnd.Untouched;
+        }
+
+        var reason = isDropped ? ForwardingBudgets.Dropped : ForwardingBudgets.Delayed;
+        var next = now.AddTicks(TimeSpan.TicksPerHour - (now.UtcTicks % TimeSpan.TicksPerHour));
+        if (GuardOf(remote.Queue.Domain) is not { } guard || await CommitAsync(guard, [
+            .. rows.Select(StoreOperation (row) => isDropped
+                ? new StoreOperation.TakeSpooled(row.Id)
+                : new StoreOperation.DeferSpooled(row.Id, row.Attempts, next, reason)),
+        ]) != CommitOutcome.Committed)
+        {
+            return false;
+        }
+
+        Budgets!.Exceeded(rows);
+        foreach (var row in rows.Where(row => row.LastError != reason))
+        {
+            Delivery.SpoolSender.Trace(trace, row, isDropped ? TraceKind.Removed : TraceKind.Waiting, reason);
+        }
+
+        return true;
+    }
+
     private async Task<SendEnd> SendNotedAsync(
         QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
         TransferEnd end;
         try
         {
-            var sender = rows[0].Envelope.Sender;
-            if (rows[0].Remote!.ForwardedBy is { } alias)
+            var (sender, clearance) = (rows[0].Envelope.Sender, await senders.ClearanceOfAsync(rows[0]));
+            if (clearance is { RewritesSender: true } && rows[0].Remote!.ForwardedBy is { } alias)
             {
                 // The stored sender is not rewritten, so our own bounces go straight to the original address.
                 sender = await senders.RewriteAsync(
                     sender, alias[(alias.LastIndexOf('@') + 1)..], time.GetUtcNow(), leaving);
             }
 
-            end = await transport.SendAsync(TransferOf(queue, rows, sender), leaving);
+            end = await transport.SendAsync(TransferOf(queue, rows, sender, clearance), leaving);
             if (sender != rows[0].Envelope.Sender && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
             {
-                end = await transport.SendAsync(TransferOf(queue, rows, shorter), leaving);
+                end = await transport.SendAsync(TransferOf(queue, rows, shorter, clearance), leaving);
             }
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
@@ -213,19 +275,26 @@ internal sealed class OutboundDispatcher(
     /// <summary>Gives the last reply the status "delivery time expired" (RFC 3463 §3.5).</summary>
     private static RemoteReply Overdue(RemoteReply last) => last.WithStatus("4.4.7");
 
-    private static Transfer TransferOf(QueueKey queue, ImmutableArray<SpoolRow> rows, string sender)
+    private static Transfer TransferOf(
+        QueueKey queue, ImmutableArray<SpoolRow> rows, string sender, Clearance? clearance)
     {
         var first = rows[0];
         var envelope = first.Envelope;
+
+        // A node of version 0.6.0 that runs the transfer signs for the From domain if it is given a user.
+        var user = clearance is null or { Signature: SignatureKind.Author } ? envelope.AuthenticatedUser : null;
         return new(
             queue, sender,
             ImmutableArray.CreateRange(rows, static row => new TransferRecipient(
                 row.Envelope.Recipient, row.Envelope.Wishes.Notify, row.Envelope.Wishes.OriginalRecipient)),
             first.Body, first.Octets, envelope.Body, envelope.SmtpUtf8,
             (first.Remote!.Marks & SpoolMarks.RequiresTls) != 0, envelope.Wishes.Return, envelope.Wishes.EnvelopeId,
-            first.Traits, first.Remote!.ForwardedBy, envelope.AuthenticatedUser)
+            first.Traits, first.Remote!.ForwardedBy, user)
         {
             IsRelayed = (first.Remote.Marks & SpoolMarks.Relayed) != 0,
+            IsForwardPool = clearance?.Pool == PoolKind.Forward,
+            Signature = clearance?.Signature,
+            Signer = clearance?.Signer ?? default,
         };
     }
 

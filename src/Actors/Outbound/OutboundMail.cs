@@ -52,7 +52,7 @@ public sealed class OutboundMail
         ActorSystem system, Func<IRemoteTransport> transport, IOutboundStore store, ICommitter committer,
         SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes homes, OutboundTells tells,
         OutboundOptions options, OutboundMetrics metrics, ILoggerFactory log, MailTrace? trace, SourceLimits? limits,
-        SenderStatusCheck? standings)
+        SenderStatusCheck? standings, ForwardingBudgets? budgets = null, UnbouncedMail? unbounced = null)
     {
         _tells = tells;
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
@@ -64,12 +64,18 @@ public sealed class OutboundMail
 
         var time = NodeSetup.Of(system).Time;
         var logger = log.CreateLogger("MailCluster.Outbound");
-        var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger);
+        var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger)
+        {
+            Unbounced = unbounced,
+        };
         var remote = transport();
         var pools = remote as PolicyTransport;
         _courier = new OutboundDispatcher(
             remote, store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
-            metrics, trace, logger);
+            metrics, trace, logger)
+        {
+            Budgets = budgets,
+        };
         var parts = new DomainDependencies(
             _courier, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
             shard => homes.Find(shard).Kind == HomeKind.Here);

@@ -1,10 +1,11 @@
-using System.Text;
+using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Policy;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -13,7 +14,14 @@ namespace MailCluster.Actors.Outbound;
 /// <summary>The properties of the sending client that decide whether it may relay.</summary>
 /// <param name="User">The user authenticated on a submission listener, or null.</param>
 /// <param name="IsTrusted">True for a trusted host, which may relay to any recipient with any sender address.</param>
-public readonly record struct SendingParty(SaslIdentity? User, bool IsTrusted);
+public readonly record struct SendingParty(SaslIdentity? User, bool IsTrusted)
+{
+    /// <summary>The user authenticated on any listener. A login on a gateway gives no permission to relay.</summary>
+    internal SaslIdentity? Login { get => field ?? User; init; }
+
+    /// <summary>True for a recipient that a milter adds. The host may have mail copied to any of its tenants.</summary>
+    internal bool IsFilter { get; init; }
+}
 
 /// <summary>
 /// Resolves a recipient to local mailboxes, to the remote targets of an alias or, for clients that may relay, to any
@@ -23,57 +31,35 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 {
     private static readonly RecipientVerdict ForeignSender = new RecipientVerdict.ForeignSender();
     private static readonly RecipientVerdict Unknown = new RecipientVerdict.Unknown();
+    private static readonly RecipientVerdict Disabled = new RecipientVerdict.Disabled();
 
     /// <summary>The source of send-as grants. If null, there are none.</summary>
     internal SendingPolicy? Policy { get; init; }
 
+    internal TenantBorder Border { get; init; } = new(directory);
+
+    internal AccountDirectory Directory => directory;
+
     public async ValueTask<RecipientVerdict> ResolveAsync(
         SmtpPath path, SmtpPath from, SendingParty party, CancellationToken cancellationToken)
     {
-        var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken);
-        if (verdict is RecipientVerdict.Unknown && SenderRewriting.IsRewritten(path.LocalPart))
-        {
-            verdict = AsForwarded(await FirstSenderAsync(path, cancellationToken), TraceHeaders.AddressOf(path));
-        }
-
-        var relay = verdict is RecipientVerdict.Unknown ? await FindRelayDomainAsync(path, cancellationToken) : null;
         var mayRelay = party.User is not null || party.IsTrusted;
-        if (relay is not null && !mayRelay)
-        {
-            return ToRelayHost(path, relay.Tenant, isRelayed: true);
-        }
-
-        if (relay is null && (verdict is not RecipientVerdict.NotLocal || !mayRelay))
+        var verdict = await ResolveAsync(path, mayRelay ? party.User?.Tenant ?? default : null, cancellationToken);
+        if (party is not { Login: { } user, IsTrusted: false } || verdict is not RecipientVerdict.Local to)
         {
             return verdict;
         }
 
-        return party.User is { } user && !party.IsTrusted && !await IsOwnAsync(from, user, cancellationToken)
-            ? ForeignSender
-            : relay is not null ? ToRelayHost(path, party.User?.Tenant ?? default, isRelayed: false)
-            : Elsewhere(TraceHeaders.AddressOf(path), path.Domain!, party.User?.Tenant ?? default);
+        var needsOwn = party.IsFilter
+            ? IsNamedRemote(to.Elsewhere) : await NeedsOwnAddressAsync(user, path, to.Elsewhere, to.Expansion);
+        return needsOwn && !await IsOwnAsync(from, user, cancellationToken) ? ForeignSender : verdict;
     }
 
     /// <summary>Resolves a local or remote recipient of mail that the server generates, such as a bounce.</summary>
     /// <param name="address">The address as written in SMTP.</param>
     public async ValueTask<RecipientVerdict> AnywhereAsync(
-        string address, TenantId tenant, CancellationToken cancellationToken)
-    {
-        if (PathOf(address) is not { } path)
-        {
-            return Unknown;
-        }
-
-        return await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken) switch
-        {
-            RecipientVerdict.NotLocal => Elsewhere(address, path.Domain!, tenant),
-            RecipientVerdict.Unknown when SenderRewriting.IsRewritten(path.LocalPart) =>
-                await FirstSenderAsync(path, cancellationToken),
-            RecipientVerdict.Unknown when await FindRelayDomainAsync(path, cancellationToken) is not null =>
-                ToRelayHost(path, tenant, isRelayed: false),
-            var verdict => verdict,
-        };
-    }
+        string address, TenantId tenant, CancellationToken cancellationToken) =>
+        PathOf(address) is { } path ? await ResolveAsync(path, tenant, cancellationToken) : Unknown;
 
     /// <summary>
     /// Returns the tenant whose route and rate limit apply to mail from this address, or default if there is none.
@@ -88,13 +74,52 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     public async ValueTask<bool> IsOwnAsync(string address, SaslIdentity user, CancellationToken cancellationToken) =>
         PathOf(address) is { IsNull: false } path && await IsOwnAsync(path, user, cancellationToken);
 
+    /// <summary>
+    /// Returns whether the user may use this envelope sender. The null sender, the user's own addresses
+    /// (<see cref="OwnAddresses"/>) and the addresses of the user's grants are allowed.
+    /// </summary>
+    internal async ValueTask<bool> IsOwnAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
+        from.IsNull || await directory.IsOwnAsync(from, user, cancellationToken)
+        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken));
+
     /// <summary>Returns whether an address that the user may use is allowed only by a send-as grant.</summary>
     internal async ValueTask<bool> NeedsGrantAsync(string address, SaslIdentity user, CancellationToken cancel) =>
-        PathOf(address) is { } path && !await LeadsToAsync(path, user, cancel);
+        PathOf(address) is { } path && !await directory.IsOwnAsync(path, user, cancel);
+
+    /// <summary>
+    /// Returns whether the recipient is remote or in another tenant, so that the user's name is checked.
+    /// </summary>
+    internal async ValueTask<bool> NeedsOwnAddressAsync(
+        SaslIdentity user, SmtpPath to, ImmutableArray<RemoteTarget> remote, AliasResult? expansion) =>
+        IsNamedRemote(remote) || await Border.IsCrossedAsync(user.Tenant, to, expansion);
+
+    /// <summary>
+    /// Resolves the recipient of a redirect, a reply, a notification or an invitation. The result is Unknown for an
+    /// SRS address, and for a user of another tenant who blocks one of the senders.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<RecipientVerdict> FromTenantAsync(
+        string address, TenantId tenant, IEnumerable<string> senderAddresses)
+    {
+        if (PathOf(address) is not { } path || await IsReturnAddressAsync(path, CancellationToken.None))
+        {
+            return Unknown;
+        }
+
+        var verdict = await ResolveAsync(path, tenant, CancellationToken.None);
+        return verdict is RecipientVerdict.Local to
+            ? await Border.WithoutBlockedAsync(tenant, path, to, senderAddresses) ?? Unknown : verdict;
+    }
+
+    /// <summary>Returns whether this is a valid SRS address in a hosted domain.</summary>
+    internal async ValueTask<bool> IsReturnAddressAsync(SmtpPath path, CancellationToken cancellationToken) =>
+        SenderRewriting.IsRewritten(path.LocalPart) && path.Domain is { } domain
+        && senders.Restore(path, time.GetUtcNow()) is not null
+        && await directory.IsOursAsync(domain, cancellationToken);
 
     /// <summary>Parses an address as it is written in SMTP; null if it lacks a local part or a domain.</summary>
-    internal static SmtpPath? PathOf(string address) => address.LastIndexOf('@') is > 0 and var at
-        ? new SmtpPath(Unquoted(address[..at]), address[(at + 1)..]) : null;
+    internal static SmtpPath? PathOf(string address) =>
+        address is not ['@', ..] && SmtpAddress.Read(address) is { Domain: not null } path ? path : null;
 
     /// <inheritdoc cref="AccountDirectory.IsSuspendedAsync(SmtpPath, CancellationToken)"/>
     internal async ValueTask<bool> IsSuspendedAsync(string address, CancellationToken cancellationToken) =>
@@ -105,77 +130,71 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         await directory.FindLoginAsync(user, cancellationToken) is { } account
             ? new RecipientVerdict.Local([account.Id.Mailbox]) : Unknown;
 
-    /// <summary>
-    /// Routes a bounce for forwarded mail to the original sender. Each step removes one SRS layer from the address, so
-    /// the recursion ends.
-    /// </summary>
-    private async ValueTask<RecipientVerdict> FirstSenderAsync(SmtpPath path, CancellationToken cancellationToken) =>
-        senders.Restore(path, time.GetUtcNow()) is { } original
-            ? await AnywhereAsync(original, default, cancellationToken) : Unknown;
+    private static bool IsNamedRemote(ImmutableArray<RemoteTarget> remote) =>
+        remote is [{ ForwardedBy: null, IsRelayed: false }];
+
+    private static RecipientVerdict.Local ToRemote(
+        SmtpPath path, TenantId tenant, bool isForRelayDomain, bool isRelayed)
+    {
+        var target = new RemoteTarget(SmtpAddress.Write(path), new QueueKey(DomainName.ToAscii(path.Domain!), tenant))
+        {
+            IsForRelayDomain = isForRelayDomain, IsRelayed = isRelayed,
+        };
+        return new([]) { Elsewhere = [target] };
+    }
+
+    /// <param name="relaysFor">
+    /// The tenant under which remote mail is queued, or null if the client may not relay.
+    /// </param>
+    private async ValueTask<RecipientVerdict> ResolveAsync(
+        SmtpPath path, TenantId? relaysFor, CancellationToken cancellationToken)
+    {
+        // An SRS address comes before a catch-all, which must not get the bounces of other people's mail.
+        if (SenderRewriting.IsRewritten(path.LocalPart) && await IsReturnAddressAsync(path, cancellationToken))
+        {
+            return await FirstSenderAsync(path, cancellationToken);
+        }
+
+        return await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken) switch
+        {
+            RecipientVerdict.NotLocal when relaysFor is { } tenant =>
+                ToRemote(path, tenant, isForRelayDomain: false, isRelayed: false),
+            RecipientVerdict.Unknown when await FindRelayDomainAsync(path, cancellationToken) is { } relay =>
+                ToRemote(path, relaysFor ?? relay.Tenant, isForRelayDomain: true, isRelayed: relaysFor is null),
+            var verdict => verdict,
+        };
+    }
 
     /// <summary>
-    /// Returns whether the user may use this envelope sender. The null sender, the user's own address with or without a
-    /// tag, any alias that delivers to the user's mailbox, and the addresses of the user's grants are allowed.
+    /// Routes a bounce for forwarded mail to the original sender, as mail of the tenant that has forwarded it. Each
+    /// step removes one SRS layer from the address, so the recursion ends.
     /// </summary>
-    private async ValueTask<bool> IsOwnAsync(
-        SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
-        from.IsNull || await LeadsToAsync(from, user, cancellationToken)
-        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken));
+    private async ValueTask<RecipientVerdict> FirstSenderAsync(SmtpPath path, CancellationToken cancellationToken)
+    {
+        var domain = await directory.FindHostedAsync(path.Domain!, cancellationToken);
+        if (domain is not { IsTenantSuspended: false } || senders.Restore(path, time.GetUtcNow()) is not { } original)
+        {
+            return domain is { IsTenantSuspended: true } ? Disabled : Unknown;
+        }
 
-    private async ValueTask<bool> LeadsToAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
-        from.Domain is not null
-        && await directory.ResolveAsync(from.LocalPart, from.Domain, cancellationToken)
-            is RecipientVerdict.Local { Mailboxes: var mailboxes }
-        && mailboxes.Contains(user.Account.Mailbox);
+        var verdict = await AnywhereAsync(original, domain.Tenant, cancellationToken);
+        if (verdict is not RecipientVerdict.Local to)
+        {
+            return verdict;
+        }
 
-    /// <summary>
-    /// Marks the remote copies as forwarded, so that they are not signed as our own mail. Anyone can send to an SRS
-    /// address.
-    /// </summary>
-    private static RecipientVerdict AsForwarded(RecipientVerdict verdict, string address) =>
-        verdict is RecipientVerdict.Local local
-            ? local with
-            {
-                Elsewhere = [.. local.Elsewhere.Select(to => to with { ForwardedBy = to.ForwardedBy ?? address })],
-            }
-            : verdict;
+        var tenant = await TenantOfAsync(original, cancellationToken);
+        return to with
+        {
+            Elsewhere = ImmutableArray.CreateRange(to.Elsewhere, far => far.Route.Kind != RouteKind.Direct ? far
+                : far with { ForwardedBy = SmtpAddress.Write(path), Route = new(RouteKind.Return, domain.Tenant) }),
+            Expansion = tenant == default || tenant == domain.Tenant
+                ? to.Expansion : AliasResult.Into(tenant, to.Mailboxes),
+        };
+    }
 
     /// <summary>Returns the address's domain if its unknown recipients go on to a relay host.</summary>
     private async ValueTask<DomainRecord?> FindRelayDomainAsync(SmtpPath path, CancellationToken cancellationToken) =>
         path is { LocalPart.Length: > 0, Domain: { } name } && RelayTarget.Accepts(path.LocalPart)
         && await directory.FindHostedAsync(name, cancellationToken) is { Relay: not null } domain ? domain : null;
-
-    private static RecipientVerdict.Local ToRelayHost(SmtpPath path, TenantId tenant, bool isRelayed) => new([])
-    {
-        Elsewhere =
-        [
-            new RemoteTarget(TraceHeaders.AddressOf(path), new QueueKey(DomainName.ToAscii(path.Domain!), tenant))
-            {
-                IsForRelayDomain = true, IsRelayed = isRelayed,
-            },
-        ],
-    };
-
-    private static RecipientVerdict.Local Elsewhere(string address, string domain, TenantId tenant) => new([])
-    {
-        Elsewhere = [new RemoteTarget(address, new QueueKey(DomainName.ToAscii(domain), tenant))],
-    };
-
-    /// <summary>Removes the quotes and backslash escapes from a quoted local part (RFC 5321 §4.1.2).</summary>
-    private static string Unquoted(string local)
-    {
-        if (local is not ['"', .. var quoted, '"'])
-        {
-            return local;
-        }
-
-        var text = new StringBuilder(quoted.Length);
-        for (var index = 0; index < quoted.Length; index++)
-        {
-            index += quoted[index] == '\\' && index + 1 < quoted.Length ? 1 : 0;
-            text.Append(quoted[index]);
-        }
-
-        return text.ToString();
-    }
 }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Outbound;
 
@@ -9,10 +11,11 @@ namespace MailCluster.Actors.Outbound;
 /// Decides before each attempt whether a queued message may be sent. Mail from a suspended or removed user, domain or
 /// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires.
 /// </summary>
-internal sealed class SenderStatusCheck(AccountDirectory directory)
+internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwners owners)
 {
-    private static readonly RemoteReply Suspended =
-        new(0, "4.7.1", "The account that sends or forwards this message is suspended");
+    public const string SuspendedText = "The account that sends or forwards this message is suspended";
+
+    private static readonly RemoteReply Suspended = new(0, "4.7.1", SuspendedText);
 
     private static readonly RemoteReply Removed =
         new(0, "4.7.1", "The address that sends or forwards this message has been removed");
@@ -49,7 +52,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
     {
         try
         {
-            return await OfSenderAsync(row) ?? await OfForwarderAsync(row);
+            return await OfSenderAsync(row) ?? await OfCauseAsync(row) ?? await OfForwarderAsync(row);
         }
         catch (StoreUnavailableException)
         {
@@ -67,7 +70,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
 
     private async ValueTask<RemoteReply?> OfSenderAsync(SpoolRow row)
     {
-        if ((row.Remote!.Marks & SpoolMarks.Relayed) != 0)
+        if ((row.Remote!.Marks & SpoolMarks.Relayed) != 0 && row.Envelope.AuthenticatedUser is null)
         {
             // Another server has sent it, whatever domain it names as the sender.
             return null;
@@ -91,11 +94,36 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
             ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
     }
 
+    /// <summary>Checks the user or tenant whose settings have caused a forward, an automatic reply or a DSN.</summary>
+    private async ValueTask<RemoteReply?> OfCauseAsync(SpoolRow row)
+    {
+        if (row.Remote!.Clearance is not { Route: var route, Charge: var charge })
+        {
+            return null;
+        }
+
+        var isReport = row.Envelope.Origin?.Kind == OriginKind.Report && !route.IsForward;
+        var id = route.User == default && charge.IsBudget ? charge.User : route.User;
+        if (id != default && await owners.FindAsync(id.Mailbox) is { } user)
+        {
+            return user.Suspended ? Suspended : null;
+        }
+
+        // The sender of mail for a user who has been removed must still get the bounce.
+        return isReport ? charge.IsBudget && await owners.IsSuspendedAsync(charge.Tenant) ? Suspended : null
+            : id != default ? Removed : null;
+    }
+
     private async ValueTask<RemoteReply?> OfForwarderAsync(SpoolRow row)
     {
         if (row.Remote!.ForwardedBy is not { } alias || RecipientRoutes.PathOf(alias) is not { } path)
         {
             return null;
+        }
+
+        if (row.Remote.Clearance?.Route.Kind == RouteKind.Return)
+        {
+            return await directory.IsTenantSuspendedAsync(path.Domain!, CancellationToken.None) ? Suspended : null;
         }
 
         var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None);
@@ -106,7 +134,8 @@ internal sealed class SenderStatusCheck(AccountDirectory directory)
         }
 
         // Mail that was already accepted is still sent to a target that was only removed from the alias.
-        return local.Elsewhere.Any(target => target.Address == row.Envelope.Recipient)
+        var recipient = DomainName.FoldAddress(SmtpAddress.Normalize(row.Envelope.Recipient));
+        return local.Elsewhere.Any(target => DomainName.FoldAddress(target.Address) == recipient)
             ? null : ObstacleOf(await directory.FindBrokenLinkAsync(path, CancellationToken.None) ?? local);
     }
 }

@@ -171,6 +171,7 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
         && left.Envelope.Wishes.EnvelopeId == right.Envelope.Wishes.EnvelopeId
         && left.Remote!.ForwardedBy == right.Remote!.ForwardedBy
         && left.Traits == right.Traits
+        && left.Remote!.Clearance == right.Remote!.Clearance
         && left.Remote!.HasFailed == right.Remote!.HasFailed
         && (left.Remote!.Marks & SpoolMarks.RequiresTls) == (right.Remote!.Marks & SpoolMarks.RequiresTls);
 }

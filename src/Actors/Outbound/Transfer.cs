@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Outbound;
@@ -37,6 +38,17 @@ public sealed record Transfer(
 {
     /// <inheritdoc cref="Storage.SpoolMarks.Relayed"/>
     internal bool IsRelayed { get; init; }
+
+    /// <summary>True if the transfer leaves from the pool for forwarded mail.</summary>
+    internal bool IsForwardPool { get; init; }
+
+    /// <summary>
+    /// Null for mail that version 0.6.0 has queued or handed over. <see cref="SubmittedBy"/> then decides.
+    /// </summary>
+    internal SignatureKind? Signature { get; init; }
+
+    /// <inheritdoc cref="Clearance.Signer"/>
+    internal TenantId Signer { get; init; }
 
     /// <summary>The addresses to send from, or null for the node's default address.</summary>
     internal SourcePool? Pool { get; init; }

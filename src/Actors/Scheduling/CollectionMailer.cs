@@ -7,8 +7,10 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
+using MimeKit;
 
 namespace MailCluster.Actors.Scheduling;
 
@@ -34,14 +36,16 @@ internal sealed class CollectionMailer(
         }
 
         var remoteCount = messages.Sum(static each => each.Remote.Length);
-        var counts = remoteCount == 0 ? [] : await elsewhere.CountAsync(user.Account, user.Tenant, remoteCount);
+        var own = messages.Sum(static each => each.Remote.Count(ElsewhereRows.IsOwn));
+        var counts = own == 0 ? [] : await elsewhere.CountAsync(user.Account, user.Tenant, own);
         var isHeld = isOverLimit && !counts.IsEmpty;
         var (operations, rows) = (new List<StoreOperation>(isHeld ? [] : counts), new List<SpoolRow>());
         foreach (var (message, remote) in messages)
         {
             operations.Add(message.Content());
             rows.AddRange(spool.Rows(message, message.Mailboxes()));
-            rows.AddRange(isHeld && !remote.IsEmpty ? await elsewhere.HoldAsync(message, remote, counts) : remote);
+            rows.AddRange(isHeld && remote.Any(ElsewhereRows.IsOwn)
+                ? await elsewhere.HoldAsync(message, remote, counts) : remote);
         }
 
         return new([.. operations, .. rows.Select(static row => new StoreOperation.InsertSpool(row))], () =>
@@ -71,10 +75,16 @@ internal sealed class CollectionMailer(
     private async ValueTask<AcceptedMessage?> AcceptAsync(CollectionMail mail, SaslIdentity user)
     {
         var traits = (MessageTraits)mail.Flags;
+        if ((traits & MessageTraits.CalendarOnly) == 0
+            && !await routes.IsOwnAsync(mail.Sender, user, CancellationToken.None))
+        {
+            mail = FromLogin(mail, user, isUtf8: (traits & MessageTraits.Utf8Header) != 0);
+        }
+
         var recipients = ImmutableArray.CreateBuilder<SmtpRecipient>();
         foreach (var address in mail.Recipients)
         {
-            switch (await routes.AnywhereAsync(address, user.Tenant, CancellationToken.None))
+            switch (await routes.FromTenantAsync(address, user.Tenant, [mail.Sender, user.Address]))
             {
                 case RecipientVerdict.Unavailable:
                     throw new StoreUnavailableException("A recipient could not be resolved.");
@@ -86,7 +96,10 @@ internal sealed class CollectionMailer(
 
                     break;
                 case RecipientVerdict.Local to:
-                    recipients.Add(new(RecipientRoutes.PathOf(address)!, to.Mailboxes) { Elsewhere = to.Elsewhere });
+                    recipients.Add(new(RecipientRoutes.PathOf(address)!, to.Mailboxes)
+                    {
+                        Elsewhere = to.Elsewhere, Expansion = to.Expansion,
+                    });
                     break;
             }
         }
@@ -96,6 +109,30 @@ internal sealed class CollectionMailer(
             recipients.ToImmutable(), 0);
         return recipients.Count == 0
             ? null
-            : new(bodies.NextId(), mail.Message, mail.Message.Length, 0, (uint)mail.Message.Length, envelope, traits);
+            : new(bodies.NextId(), mail.Message, mail.Message.Length, 0, (uint)mail.Message.Length, envelope, traits)
+            {
+                Origin = MailOrigin.Of(user, AddressProof.Login, AddressProof.Login),
+            };
+    }
+
+    /// <summary>
+    /// An event may name its user by an address that leads to the mailbox, but that the user may not send from, such
+    /// as an alias of another tenant. Its mail then comes from the login address (invariant I12).
+    /// </summary>
+    private static CollectionMail FromLogin(CollectionMail mail, SaslIdentity user, bool isUtf8)
+    {
+        using var input = new MemoryStream(mail.Message);
+        using var message = MimeMessage.Load(input);
+        var from = new MailboxAddress(message.From.Mailboxes.FirstOrDefault()?.Name, user.Address);
+        message.From.Clear();
+        message.From.Add(from);
+        if (message.Headers.Contains(HeaderId.ReturnPath))
+        {
+            message.Headers[HeaderId.ReturnPath] = $"<{user.Address}>";
+        }
+
+        using var output = new MemoryStream();
+        message.WriteTo(new FormatOptions { NewLineFormat = NewLineFormat.Dos, International = isUtf8 }, output);
+        return mail with { Sender = user.Address, Message = output.ToArray() };
     }
 }

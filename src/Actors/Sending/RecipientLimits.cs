@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Sending;
 internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store, TimeProvider time)
 {
     /// <summary>A tenant's count is stored like a user's, under a negative id far from any account's.</summary>
-    public static AccountId CounterOf(TenantId tenant) => new(-(1L << 62) - tenant.Value);
+    public static AccountId CounterOf(TenantId tenant) => SentCounters.OwnMailOf(tenant);
 
     /// <summary>Returns the operations that count the recipients. There is none for a limit that is not set.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>

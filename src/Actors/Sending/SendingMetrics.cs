@@ -9,6 +9,8 @@ internal enum SendingLimit
     TenantRecipients,
     TenantRate,
     DestinationRate,
+    Forwarding,
+    Aliases,
 }
 
 /// <summary>The result of one attempt to send from a source pool.</summary>
@@ -35,7 +37,7 @@ internal enum SealResult
 internal sealed class SendingMetrics
 {
     private static readonly string[] Limits =
-        ["user_recipients", "tenant_recipients", "tenant_rate", "destination_rate"];
+        ["user_recipients", "tenant_recipients", "tenant_rate", "destination_rate", "forwarding", "aliases"];
 
     private static readonly string[] Uses = ["local", "delegated", "no_address", "in_backoff", "in_doubt"];
     private static readonly string[] Seals = ["none", "pass", "fail", "no_key", "chain_ended"];
@@ -106,4 +108,13 @@ internal static partial class SendingLog
         "The tenant of {User} has exceeded its sending limit, so message {Body} is held for {Recipients} recipients. "
             + "See 'mailcluster queue list --held'.")]
     public static partial void TenantHeld(ILogger log, string user, long body, int recipients);
+
+    [LoggerMessage(
+        5404, LogLevel.Information,
+        "Message {Body} for {Recipient} is above the forwarding limit of its user or tenant. Forwarded mail is sent "
+            + "later, and automatic replies are dropped. See 'mailcluster queue list'.")]
+    public static partial void BudgetReached(ILogger log, long body, string recipient);
+
+    [LoggerMessage(5405, LogLevel.Warning, "Could not tell a user about a sending limit. It is not retried.")]
+    public static partial void NoticeFailed(ILogger log, Exception failure);
 }

@@ -4,6 +4,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -113,7 +114,7 @@ internal sealed class SendingPolicy : IDisposable
         }
 
         var rules = await GetAsync();
-        var (tenant, isForwarded) = (transfer.Queue.Tenant, transfer.ForwardedBy is not null);
+        var (tenant, isForwarded) = (transfer.Queue.Tenant, transfer.IsForwardPool);
         var domain = !isForwarded && rules.Pools.Count == 0 ? ""
             : DomainOf(transfer.ForwardedBy ?? (transfer.Sender.Length > 0 ? transfer.Sender : transfer.SubmittedBy));
         if (tenant == default && !isForwarded && domain.Length > 0)
@@ -122,8 +123,9 @@ internal sealed class SendingPolicy : IDisposable
             tenant = await _directory.FindTenantAsync(domain, cancellationToken) ?? default;
         }
 
-        // Mail to an SRS address has no tenant. Nobody has asked for it to be forwarded, so nobody vouches for it.
-        var isSealed = isForwarded && tenant != default && rules.Of(SendingSetting.ArcSealing, tenant).IsOn;
+        // Nobody has asked for the mail to an SRS address to be forwarded, so nobody vouches for it.
+        var isSealed = isForwarded && tenant != default && transfer.Signature != SignatureKind.None
+            && rules.Of(SendingSetting.ArcSealing, tenant).IsOn;
         return transfer with
         {
             Pool = rules.Pools.Count == 0 ? null : rules.PoolOf(tenant, domain, isForwarded),
@@ -141,6 +143,12 @@ internal sealed class SendingPolicy : IDisposable
     {
         [SendingSetting.UserPerHour.Name] = SendingSetting.TextOf(options.RecipientsPerUserAndHour),
         [SendingSetting.UserPerDay.Name] = SendingSetting.TextOf(options.RecipientsPerUserAndDay),
+
+        // These budgets are far above the mail that a person gets, and stop only floods and loops.
+        [SendingSetting.ForwardPerHour.Name] = SendingSetting.TextOf(5000),
+        [SendingSetting.ForwardPerDay.Name] = SendingSetting.TextOf(20_000),
+        [SendingSetting.AliasPerHour.Name] = SendingSetting.TextOf(20_000),
+        [SendingSetting.AliasPerDay.Name] = SendingSetting.TextOf(200_000),
         [SendingSetting.TenantPerMinute.Name] = SendingSetting.TextOf(options.MessagesPerTenantAndMinute),
         [SendingSetting.DestinationPerMinute.Name] = SendingSetting.TextOf(options.MessagesPerDomainAndMinute),
         [SendingSetting.DestinationConnections.Name] = SendingSetting.TextOf(options.TransfersPerDomain),

@@ -71,6 +71,18 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
     public static readonly SendingSetting TenantPerDay =
         new("tenantRecipientsPerDay", SettingKind.Limit, TenantPerHour.Levels);
 
+    public static readonly SendingSetting ForwardPerHour =
+        new("forwardRecipientsPerHour", SettingKind.Limit, UserPerHour.Levels);
+
+    public static readonly SendingSetting ForwardPerDay =
+        new("forwardRecipientsPerDay", SettingKind.Limit, UserPerHour.Levels);
+
+    public static readonly SendingSetting AliasPerHour =
+        new("aliasRecipientsPerHour", SettingKind.Limit, TenantPerHour.Levels);
+
+    public static readonly SendingSetting AliasPerDay =
+        new("aliasRecipientsPerDay", SettingKind.Limit, TenantPerHour.Levels);
+
     public static readonly SendingSetting TenantPerMinute =
         new("tenantMessagesPerMinute", SettingKind.Limit, TenantPerHour.Levels);
 
@@ -89,8 +101,9 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
 
     public static readonly ImmutableArray<SendingSetting> All =
     [
-        Pool, ForwardPool, UserPerHour, UserPerDay, TenantPerHour, TenantPerDay, TenantPerMinute, DestinationPerMinute,
-        DestinationConnections, HideClientAddress, ArcSealing, ArcDomain,
+        Pool, ForwardPool, UserPerHour, UserPerDay, TenantPerHour, TenantPerDay, ForwardPerHour, ForwardPerDay,
+        AliasPerHour, AliasPerDay, TenantPerMinute, DestinationPerMinute, DestinationConnections, HideClientAddress,
+        ArcSealing, ArcDomain,
     ];
 
     /// <summary>

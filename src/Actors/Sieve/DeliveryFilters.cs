@@ -86,8 +86,9 @@ internal sealed class DeliveryFilters(
                 }
 
                 message ??= FilteredMessage.Of(command, accepted.Head, TraceHeaders.AddressOf(envelope.From), content);
+                var tagged = envelope.Recipients.First(to => to.Mailboxes.Contains(id)).Expansion?.TaggedAddressOf(id);
                 var result = await runner.RunAsync(
-                    mailbox, message, recipient, isAlone ? RunEffort.Thorough : RunEffort.Quick);
+                    mailbox, message.Under(tagged), recipient, isAlone ? RunEffort.Thorough : RunEffort.Quick);
                 if (isAlone && result is { Actions: [SieveAction.Reject reject] } && ReplyOf(reject) is { } refusal)
                 {
                     metrics.Count(SieveEffect.Rejected);

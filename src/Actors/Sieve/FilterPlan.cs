@@ -36,7 +36,7 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
     /// <summary>The new spool rows: redirected copies, replies, notifications and bounces.</summary>
     public List<SpoolRow> Rows { get; } = [];
 
-    /// <summary>The bounce of "reject". Unlike <see cref="Rows"/>, it does not count as the user's mail.</summary>
+    /// <summary>The rows of the bounce for "reject".</summary>
     public List<SpoolRow> BounceRows { get; } = [];
 
     public List<DuplicateMark> Marks { get; } = [];

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
@@ -16,18 +17,10 @@ internal sealed record FilteredMessage(
 
     private static readonly string[] s_spamFields = ["X-Spam-Flag", "X-Spam", "X-Spam-Status"];
 
-    public bool IsJunk => (Stored.Traits & MessageTraits.Junk) != 0;
+    /// <inheritdoc cref="SpoolEnvelope.AliasTarget"/>
+    public string? AliasTarget { get; private init; }
 
-    /// <summary>
-    /// True if our own SPF check of the sender gave "fail" or "softfail". Our field is above the sender's, begins with
-    /// SPF, and has a line for ARC, which tells it from a milter's.
-    /// </summary>
-    public bool FailsSpf => (Stored.Traits & MessageTraits.SenderChecked) != 0
-        && Header.Fields.Where(static one => one.Is("Authentication-Results"))
-            .Select(static one => one.Written.Split(';', 2, StringSplitOptions.TrimEntries)[^1])
-            .FirstOrDefault(static results => results.StartsWith("spf=", StringComparison.Ordinal)
-                && results.Contains("\tarc=", StringComparison.Ordinal))
-            ?.Split([' ', '\t', ';'], 2)[0] is "spf=fail" or "spf=softfail";
+    public bool IsJunk => (Stored.Traits & MessageTraits.Junk) != 0;
 
     public bool IsWhole => Beginning.Length >= Stored.Octets;
 
@@ -54,6 +47,10 @@ internal sealed record FilteredMessage(
             return IsJunk ? 100 : null;
         }
     }
+
+    /// <summary>Returns the message for a recipient whose alias may have led to the mailbox under user+tag.</summary>
+    public FilteredMessage Under(string? aliasTarget) =>
+        aliasTarget is null ? this : this with { AliasTarget = aliasTarget };
 
     public static FilteredMessage Of(
         MailboxCommand.Deliver stored, ReadOnlyMemory<byte> beginning, string sender, ISieveContent content) =>
@@ -96,6 +93,8 @@ internal sealed record FilteredMessage(
 internal sealed record FilteredMailbox(MailboxId Id, TenantId Tenant, string Address, SieveScript[] Scripts)
 {
     public HeavyWork.Share Share => new(Tenant, Id);
+
+    public SaslIdentity User => new(new(Id.Value), Tenant, Address);
 
     /// <summary>False while a cluster is being upgraded, when local copies get no delivery fields.</summary>
     public bool GetsFields { get; init; } = true;

@@ -1,7 +1,6 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
-using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Sieve.Running;
 using MimeKit;
@@ -18,6 +17,7 @@ internal sealed class OutgoingActions(
     public const string DefaultRejection = "The recipient's mail filter rejected the message";
 
     private const string Junk = "the message is junk";
+    private const string Forged = "the sender failed SPF";
     private const string Undeliverable = "its address accepts no mail, or the text is too long";
 
     /// <summary>RFC 5230. The rules for who is answered are those of the out-of-office reply.</summary>
@@ -28,6 +28,7 @@ internal sealed class OutgoingActions(
         var hindrance = AutomaticReply.HindranceOf(
             plan.Message.Beginning.Span, sender, [recipient, plan.Mailbox.Address, .. action.Addresses]);
         var why = plan.Message.IsJunk ? Junk
+            : !MayAnswer(plan) ? Forged
             : hindrance != ReplyHindrance.None ? Describe(hindrance)
             : await replies.FindAsync(plan.Mailbox.Id, CancellationToken.None) is { } own
                 && AutomaticReply.IsInForce(own, plan.Now) ? "the user's out-of-office reply is on"
@@ -42,7 +43,8 @@ internal sealed class OutgoingActions(
 
         var from = await FromAsync(plan, action.From, recipient);
         var mail = await reports.ComposeAsync(
-            sender, plan.Mailbox.Address, plan.Now, body => GeneratedMail.Reply(plan, action, from, body));
+            sender, plan.Mailbox.User, from.Address, plan.Now, body => GeneratedMail.Reply(plan, action, from, body),
+            isTenants: action.Level != SieveLevel.User);
         if (Add(plan, mail, plan.Rows))
         {
             plan.Marks.Add(new(key, plan.Now + action.Interval));
@@ -70,7 +72,9 @@ internal sealed class OutgoingActions(
         foreach (var to in action.Target.To.Concat(action.Target.Cc))
         {
             var mail = await reports.ComposeAsync(
-                to, plan.Mailbox.Address, plan.Now, body => GeneratedMail.Notification(plan, action, from, to, body));
+                to, plan.Mailbox.User, from.Address, plan.Now,
+                body => GeneratedMail.Notification(plan, action, from, to, body),
+                isTenants: action.Level != SieveLevel.User);
             var isSent = Add(plan, mail, plan.Rows);
             plan.Report.Add(
                 isSent ? SieveEffect.Notified : SieveEffect.Failed,
@@ -89,19 +93,28 @@ internal sealed class OutgoingActions(
         }
 
         // The address may be forged, and its owner would get the bounce (RFC 5429 §2.1).
-        if (plan.Message.Sender.Length > 0 && plan.Message.FailsSpf)
+        if (plan.Message.Sender.Length > 0 && !MayAnswer(plan))
         {
             (plan.MustKeep, plan.IsUnwanted) = (true, true);
-            plan.Report.Add(SieveEffect.Skipped, "not bounced: the sender failed SPF");
+            plan.Report.Add(SieveEffect.Skipped, $"not bounced: {Forged}");
             return;
         }
 
         var reason = ForeignText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
         var reply =
             new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");
-        _ = Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows);
+        if (!Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows)
+            && ReportPolicy.IsDue(plan.Message.Sender, plan.Row.Envelope.Wishes.Notify, ReportedAction.Failed))
+        {
+            (plan.MustKeep, plan.IsUnwanted) = (true, true);
+            plan.Report.Add(SieveEffect.Skipped, "not bounced: the sender's address accepts no mail");
+            return;
+        }
+
         plan.Report.Add(SieveEffect.Rejected, $"rejected: {reason}");
     }
+
+    private static bool MayAnswer(FilterPlan plan) => plan.Row.Envelope.Origin is not { MayBeAnswered: false };
 
     private static bool Add(FilterPlan plan, ReportMail mail, List<SpoolRow> rows)
     {
@@ -120,13 +133,14 @@ internal sealed class OutgoingActions(
         _ => "the header does not name the user as a recipient",
     };
 
-    /// <summary>":from" counts only if the user may send from that address (RFC 5230 §4.3).</summary>
+    /// <summary>":from" and the fallback count only if the user may send from them (RFC 5230 §4.3).</summary>
     private async ValueTask<MailboxAddress> FromAsync(FilterPlan plan, string? requested, string fallback)
     {
-        var user = new SaslIdentity(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address);
+        var user = plan.Mailbox.User;
         return requested is not null && MailboxAddress.TryParse(requested, out var from)
             && await routes.IsOwnAsync(from.Address, user, CancellationToken.None) ? from
-            : fallback.Contains('@') && MailboxAddress.TryParse($"<{fallback}>", out var plain) ? plain
+            : await routes.IsOwnAsync(fallback, user, CancellationToken.None)
+                && MailboxAddress.TryParse($"<{fallback}>", out var plain) ? plain
             : new MailboxAddress(null, plan.Mailbox.Address);
     }
 }

@@ -3,7 +3,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Smtp;
 using MimeKit;
@@ -17,6 +17,9 @@ namespace MailCluster.Actors.Sieve;
 internal sealed class Redirects(
     RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited)
 {
+    /// <summary>Sender lists are matched against no more From addresses than this.</summary>
+    private const int AuthorsMax = 10;
+
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask AddAsync(FilterPlan plan, SieveAction.Redirect action)
     {
@@ -26,13 +29,30 @@ internal sealed class Redirects(
             return;
         }
 
-        if (action.Header is { } header && !await HasPermittedAuthorAsync(plan, header))
+        var origin = await routes.Directory.OriginOfAsync(plan.Row);
+        var header = action.Header ?? plan.Message.Header;
+        if (origin.Kind == OriginKind.Notice)
+        {
+            Keep(plan, action, SieveEffect.Skipped, "a notice about a sending limit stays in its mailbox");
+            return;
+        }
+
+        if (!await HasPermittedAuthorAsync(plan, header))
         {
             Keep(plan, action, SieveEffect.Failed, "From was changed to an address that the user may not send from");
             return;
         }
 
-        var verdict = await routes.AnywhereAsync(action.Address, plan.Mailbox.Tenant, CancellationToken.None);
+        var verdict = await routes.FromTenantAsync(
+            action.Address, plan.Mailbox.Tenant, [plan.Message.Sender, plan.Mailbox.Address, .. AuthorsOf(header)]);
+        if (verdict is RecipientVerdict.Local reached && action.Level != SieveLevel.Host
+            && !MayChangeTenant(plan, origin) && await routes.Border.IsCrossedAsync(
+                plan.Mailbox.Tenant, SmtpAddress.Read(action.Address), reached.Expansion))
+        {
+            Keep(plan, action, SieveEffect.Failed, "the user who submitted it may not use its sender addresses");
+            return;
+        }
+
         if (await loops.CheckAsync(plan, action, (verdict as RecipientVerdict.Local)?.Elsewhere ?? []) is not { } pass)
         {
             Keep(plan, action, SieveEffect.Skipped, "it would be a loop");
@@ -56,12 +76,49 @@ internal sealed class Redirects(
             return;
         }
 
+        await AddCopiesAsync(
+            plan, action, to, pass.Traits,
+            action.Header is null ? origin : origin.EditedBy(plan.Mailbox.Tenant, IsAuthorChanged(plan, header)));
+        plan.Marks.AddRange(pass.Marks);
+        plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
+    }
+
+    /// <summary>A row of version 0.6.0 does not say whether its user owns the From address.</summary>
+    private static bool MayChangeTenant(FilterPlan plan, MailOrigin origin) =>
+        plan.Row.Envelope.Origin is null ? origin.Kind != OriginKind.User || origin.OwnsSender
+        : Clearance.MayChangeTenant(origin);
+
+    /// <summary>
+    /// Makes the script's owner the forwarder, unless the address leads on to another user or tenant. The copies of
+    /// the tenant's and the host's script count against the tenant, so that a user cannot delay them (invariant I14).
+    /// </summary>
+    private static RemoteTarget RedirectedTo(FilterPlan plan, SieveAction.Redirect action, RemoteTarget target)
+    {
+        var (user, isUsers) = (plan.Mailbox.User, action.Level == SieveLevel.User);
+        var kind = target.IsForRelayDomain ? RouteKind.ForwardToRelayHost
+            : isUsers ? RouteKind.Forward : RouteKind.TenantRedirect;
+        var route = new MailRoute(kind, user.Tenant, isUsers ? user.Account : default);
+        if (target.ForwardedBy is null)
+        {
+            var queue = target.Queue with { Tenant = user.Tenant };
+            return target with { ForwardedBy = user.Address, Queue = queue, Route = route };
+        }
+
+        return target.Route.Tenant == user.Tenant && target.Route.User == default
+            ? target with { Route = route } : target;
+    }
+
+    private async ValueTask AddCopiesAsync(
+        FilterPlan plan, SieveAction.Redirect action, RecipientVerdict.Local to, MessageTraits traits,
+        MailOrigin origin)
+    {
         // The field is added here for every copy that does not leave under the user's own address.
         var passesHere = !to.Mailboxes.IsEmpty || to.Elsewhere.Any(static target => target.ForwardedBy is not null);
         var body = await edited.GetAsync(plan, action.Header, passesHere);
         foreach (var mailbox in to.Mailboxes.Where(id => !plan.Rows.Exists(row => IsCopy(row) && row.Mailbox == id)))
         {
-            plan.Rows.Add(RowOf(plan, body, mailbox, action.Address));
+            plan.Rows.Add(RowOf(
+                plan, origin, body, mailbox, action.Address, to.Expansion?.TaggedAddressOf(mailbox)));
         }
 
         foreach (var target in to.Elsewhere.Where(
@@ -69,15 +126,12 @@ internal sealed class Redirects(
         {
             var own = target.ForwardedBy is null && passesHere
                 ? await edited.GetAsync(plan, action.Header, false) : body;
-            plan.Rows.Add(RowOf(plan, own, default, target.Address) with
+            plan.Rows.Add(RowOf(plan, origin, own, default, target.Address, null) with
             {
-                Traits = own.Traits | pass.Traits,
-                Remote = new RemoteCopy(target.Queue, ForwardedBy: target.ForwardedBy ?? plan.Mailbox.Address),
+                Traits = own.Traits | traits,
+                Remote = RemoteCopy.For(origin, RedirectedTo(plan, action, target)),
             });
         }
-
-        plan.Marks.AddRange(pass.Marks);
-        plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
     }
 
     /// <summary>Tells a redirected copy from a reply or a notification, which have no original recipient.</summary>
@@ -89,28 +143,28 @@ internal sealed class Redirects(
         plan.Report.Add(effect, $"not redirected to <{action.Address}>: {why}");
     }
 
+    private static List<string> AuthorFields(SieveHeader header) =>
+        [.. header.Fields.Where(static one => one.Is("From")).Select(static one => one.Written)];
+
+    private static IEnumerable<string> AuthorsOf(SieveHeader header) => AuthorFields(header)
+        .SelectMany(static one => InternetAddressList.TryParse(RawText.ToText(one), out var all) ? all.Mailboxes : [])
+        .Select(static author => author.Address).Take(AuthorsMax);
+
+    private static bool IsAuthorChanged(FilterPlan plan, SieveHeader header) =>
+        !AuthorFields(header).SequenceEqual(AuthorFields(plan.Message.Header));
+
     /// <summary>
     /// A redirected copy passes neither the checks of submission nor DMARC. A script may therefore change From only to
     /// the user's own addresses.
     /// </summary>
-    private async ValueTask<bool> HasPermittedAuthorAsync(FilterPlan plan, SieveHeader header)
-    {
-        var fields = AuthorFields(header);
-        if (fields.SequenceEqual(AuthorFields(plan.Message.Header)))
-        {
-            return true;
-        }
+    private async ValueTask<bool> HasPermittedAuthorAsync(FilterPlan plan, SieveHeader header) =>
+        !IsAuthorChanged(plan, header)
+        || (AuthorFields(header).Count == 1 && AuthorsOf(header).ToList() is [var author]
+            && await routes.IsOwnAsync(author, plan.Mailbox.User, CancellationToken.None));
 
-        var user = new SaslIdentity(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address);
-        return fields is [var only] && InternetAddressList.TryParse(RawText.ToText(only), out var authors)
-            && authors.Mailboxes.ToList() is [var author]
-            && await routes.IsOwnAsync(author.Address, user, CancellationToken.None);
-
-        static List<string> AuthorFields(SieveHeader of) =>
-            [.. of.Fields.Where(static field => field.Is("From")).Select(static field => field.Written)];
-    }
-
-    private SpoolRow RowOf(FilterPlan plan, MailboxCommand.Deliver body, MailboxId mailbox, string recipient)
+    private SpoolRow RowOf(
+        FilterPlan plan, MailOrigin origin, MailboxCommand.Deliver body, MailboxId mailbox, string recipient,
+        string? aliasTarget)
     {
         var envelope = plan.Row.Envelope;
         var wishes = envelope.Wishes;
@@ -119,6 +173,8 @@ internal sealed class Redirects(
         envelope = envelope with
         {
             Recipient = recipient,
+            Origin = origin,
+            AliasTarget = aliasTarget,
             Wishes = wishes with
             {
                 Notify = wishes.Notify == NotifyOn.Success ? NotifyOn.Never : wishes.Notify & ~NotifyOn.Success,

@@ -86,6 +86,7 @@ internal sealed class ScriptRunner(
             message.Header.WithDelivery(fields), message.Stored.WireOctets + Encoding.UTF8.GetByteCount(fields),
             message.Sender, recipient, time.GetLocalNow())
         {
+            AliasTarget = message.AliasTarget,
             SpamPercent = message.SpamPercent,
             Body = message.Body,
             Work = new(work),

@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Sieve;
@@ -34,7 +32,7 @@ internal sealed record RowEnd(CommitOutcome Outcome, bool IsElsewhere = false, b
 /// </summary>
 internal sealed class SpooledFilters(
     ScriptRunner runner, FilterPlanner planner, ISieveContent content, IBodyStore bodies, MailboxRegion region,
-    ElsewhereRows elsewhere, SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log,
+    SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log,
     SpooledInvitations? invitations = null)
 {
     /// <summary>After this many attempts, a redirect whose target cannot be resolved counts as failed.</summary>
@@ -87,9 +85,8 @@ internal sealed class SpooledFilters(
         var mailbox = plan.Mailbox with { Scripts = plan.Mailbox.Scripts[..scripts] };
         try
         {
-            await planner.FillAsync(
-                plan, async row =>
-                    (await runner.RunAsync(mailbox, plan.Message, row.Envelope.Recipient, RunEffort.Complete))!);
+            await planner.FillAsync(plan, async row => (await runner.RunAsync(
+                mailbox, plan.Message.Under(row.Envelope.AliasTarget), row.Envelope.Recipient, RunEffort.Complete))!);
         }
         catch (Exception failure) when (failure is not StoreUnavailableException && scripts > 0)
         {
@@ -108,43 +105,22 @@ internal sealed class SpooledFilters(
 
     private async ValueTask<RowEnd> CommitAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
     {
-        var rows = plan.Rows.ToImmutableArray();
-        var remote = rows.RemoveAll(static row => row.Remote is null);
-        var counts = remote.IsEmpty
-            ? [] : await elsewhere.CountAsync(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, remote.Length);
-        var (end, isRefusedByStore) = await CommitAsync(plan, rows, counts, guard, patience);
-        if (isRefusedByStore && !counts.IsEmpty)
-        {
-            var held = await elsewhere.HoldAsync(SentBy(plan), remote, counts);
-            rows = [.. rows.Where(static row => row.Remote is null), .. held];
-            plan.Report.Add(SieveEffect.Failed, "mail to remote addresses is held: a sending limit is reached");
-            (end, _) = await CommitAsync(plan, rows, [], guard, patience);
-        }
-
+        var end = await WriteAsync(plan, guard, patience);
         if (end.Outcome == CommitOutcome.Committed)
         {
             plan.Reports.ForEach(metrics.Count);
         }
 
-        return end with { Reports = plan.Reports, Added = [.. rows, .. plan.BounceRows] };
+        return end with { Reports = plan.Reports, Added = [.. plan.Rows, .. plan.BounceRows] };
     }
 
-    /// <summary>Describes the mail of the scripts as the user's own, for the log of held mail.</summary>
-    private static AcceptedMessage SentBy(FilterPlan plan) => new(
-        plan.Row.Body, default, plan.Row.Octets, 0, plan.Row.WireOctets,
-        new SmtpTransaction(
-            "", "", new SmtpPath("", null), plan.Row.Envelope.Body, false,
-            new(new(plan.Mailbox.Id.Value), plan.Mailbox.Tenant, plan.Mailbox.Address), [], 0));
-
-    private async ValueTask<(RowEnd End, bool IsRefusedByStore)> CommitAsync(
-        FilterPlan plan, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> counts, ShardEpoch guard,
-        TimeSpan patience)
+    private async ValueTask<RowEnd> WriteAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
     {
         var (mailbox, take) = (plan.Mailbox.Id, new StoreOperation.TakeSpooled(plan.Row.Id));
         StoreOperation[] more =
         [
-            .. counts, .. plan.Bodies,
-            .. rows.Concat(plan.BounceRows).Select(static row => new StoreOperation.InsertSpool(row)),
+            .. plan.Bodies,
+            .. plan.Rows.Concat(plan.BounceRows).Select(static row => new StoreOperation.InsertSpool(row)),
             .. plan.Marks.Count == 0 ? []
                 : new[] { new StoreOperation.RecordSieveMarks(mailbox, [.. plan.Marks], plan.Now) },
         ];
@@ -157,21 +133,16 @@ internal sealed class SpooledFilters(
             }
 
             unit.Contribute(region.Committer, null, more);
-            var written = await unit.Completion;
-            return (new(written), written == CommitOutcome.Refused);
+            return new(await unit.Completion);
         }
 
         var filings = new Dictionary<MailboxId, ImmutableArray<FiledCopy>> { [mailbox] = [.. plan.Copies] };
-        var delivery = new Deliver(region, [mailbox], take, plan.Message.Stored with { Filings = filings }, more)
-        {
-            MayBeRefused = !counts.IsEmpty,
-        };
+        var delivery = new Deliver(region, [mailbox], take, plan.Message.Stored with { Filings = filings }, more);
         delivery.Begin();
         var isLate = false;
         using var deadline = time.CreateTimer(
             _ => isLate = delivery.TryGiveUp(), null, patience, Timeout.InfiniteTimeSpan);
         var outcome = await delivery.Unit.Completion;
-        return (
-            new(outcome, delivery.IsElsewhere, isLate), outcome == CommitOutcome.Refused && !delivery.Unit.IsRefused);
+        return new(outcome, delivery.IsElsewhere, isLate);
     }
 }

@@ -1,5 +1,6 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Storage;
@@ -17,10 +18,20 @@ public sealed record SpoolEnvelope(
 
     /// <summary>The further envelope recipients that share this copy. It is null if there are none.</summary>
     internal IReadOnlyList<OtherRecipient>? Others { get; init; }
+
+    /// <summary>Null in a row that version 0.6.0 has written (<see cref="Outbound.OldRows"/>).</summary>
+    internal MailOrigin? Origin { get; init; }
+
+    /// <summary>The address user+tag under which an alias has led to the mailbox, or null.</summary>
+    internal string? AliasTarget { get; init; }
 }
 
 /// <summary>An envelope recipient that leads to the same mailbox or remote address as an earlier one.</summary>
-internal sealed record OtherRecipient(string Address, NotifyOn Notify = NotifyOn.None, string? Original = null);
+internal sealed record OtherRecipient(string Address, NotifyOn Notify = NotifyOn.None, string? Original = null)
+{
+    /// <inheritdoc cref="SpoolEnvelope.AliasTarget"/>
+    public string? AliasTarget { get; init; }
+}
 
 /// <summary>The flags of a queued copy for a remote recipient. The numbers are stored.</summary>
 [Flags]
@@ -57,13 +68,55 @@ public enum SpoolMarks
 /// The local alias that forwarded the copy, or null if it was addressed directly. ORCPT names the alias, and the copy
 /// is sent with an envelope sender in the alias's domain.
 /// </param>
+[method: Obsolete("A copy for a remote recipient needs a clearance. Use RemoteCopy.For.", DiagnosticId = "MC0001")]
 public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.None, string? ForwardedBy = null)
 {
+    /// <summary>The mark of a copy that has been counted against its forwarding budget.</summary>
+    internal const SpoolMarks Counted = (SpoolMarks)128;
+
+    /// <summary>
+    /// The queue of a quarantined copy for a mailbox. It keeps the row out of all scans for deliveries.
+    /// </summary>
+    private const string NoDestination = "quarantine";
+
+    /// <summary>Null in a row that version 0.6.0 has written (<see cref="Outbound.OldRows"/>).</summary>
+    internal Clearance? Clearance { get; private init; }
+
+    internal bool IsCounted => (Marks & Counted) != 0;
+
     public bool HasFailed => (Marks & SpoolMarks.Failed) != 0;
 
     internal bool IsQuarantined => (Marks & SpoolMarks.Quarantined) != 0;
 
     public bool IsHeld => (Marks & (SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator)) != 0;
+
+#pragma warning disable MC0001 // These are the only ways to create a copy.
+
+    /// <summary>
+    /// Passes a copy through the gate. The caller has checked that the origin may name the recipient.
+    /// </summary>
+    internal static RemoteCopy For(MailOrigin origin, RemoteTarget target, SpoolMarks marks = SpoolMarks.None)
+    {
+        var clearance = Clearance.Decide(origin, target.Route, target.Queue.Tenant)
+            ?? throw new InvalidOperationException($"The origin {origin} may not send to a remote recipient.");
+        marks |= clearance.Pool == PoolKind.None ? SpoolMarks.Relayed : SpoolMarks.None;
+        return new(target.Queue, marks, target.ForwardedBy) { Clearance = clearance };
+    }
+
+    /// <summary>Restores a stored copy. The gate decides again, from the stored origin and route.</summary>
+    internal static RemoteCopy Stored(
+        QueueKey queue, SpoolMarks marks, string? forwardedBy, MailOrigin? origin, MailRoute? route) =>
+        new(queue, marks, forwardedBy)
+        {
+            Clearance = origin is null || route is null ? null : Clearance.Decide(origin, route.Value, queue.Tenant),
+        };
+
+    /// <summary>
+    /// Parks a copy for a mailbox in the tenant's quarantine. It can only be released into that mailbox.
+    /// </summary>
+    internal static RemoteCopy InQuarantine(TenantId tenant) => new(new(NoDestination, tenant), SpoolMarks.Quarantined);
+
+#pragma warning restore MC0001
 }
 
 /// <summary>
@@ -117,6 +170,7 @@ public sealed record SpoolRow(
                 Recipient = Mailbox != default ? other.Address : Envelope.Recipient,
                 Wishes = Envelope.Wishes with { Notify = other.Notify, OriginalRecipient = other.Original },
                 Others = null,
+                AliasTarget = other.AliasTarget,
             },
             Remote = Mailbox != default || Remote is null ? Remote
                 : Remote with { ForwardedBy = other.Address == Envelope.Recipient ? null : other.Address },

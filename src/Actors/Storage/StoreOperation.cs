@@ -31,7 +31,9 @@ public abstract record StoreOperation
     /// <summary>
     /// Commits a body that consists of <paramref name="Head"/> and the rest of a shared body, which is stored only once.
     /// </summary>
-    /// <param name="Source">A body that has no source itself. It is in this write batch or already in the store.</param>
+    /// <param name="Source">
+    /// A body that has no source itself. It is in this write batch or already in the store.
+    /// </param>
     /// <param name="Added">The number of bytes at the end of the head that the source does not have.</param>
     /// <param name="Octets">The size of the source plus <paramref name="Added"/>.</param>
     internal sealed record InsertCopyBody(BodyId Body, BodyId Source, byte[] Head, int Added, long Octets)
@@ -235,7 +237,7 @@ public abstract record StoreOperation
     /// Adds to a user's count of remote recipients. The write batch is refused if the count would exceed
     /// <paramref name="PerHour"/> in this clock hour, or <paramref name="PerDay"/> in this hour plus the 23 before it.
     /// </summary>
-    /// <param name="User">A user, or the counter of a tenant (<see cref="Sending.RecipientLimits.CounterOf"/>).</param>
+    /// <param name="User">A user, or one of the <see cref="Sending.SentCounters"/>.</param>
     /// <param name="PerHour">0 means no limit.</param>
     /// <param name="PerDay">0 means no limit.</param>
     public sealed record CountSent(AccountId User, DateTimeOffset Now, int Recipients, int PerHour, int PerDay)

@@ -19,9 +19,6 @@ internal sealed class QuarantineRows(
     QuarantineStore store, ISpoolStore spool, Spool delivery, ICommitter committer, HeldJunkOptions options,
     QuarantineSize size, PolicyMetrics metrics, MailTrace trace, TimeProvider time)
 {
-    /// <summary>The queue of a copy for a mailbox. It keeps the row out of the scans for local deliveries.</summary>
-    private const string NoDestination = "quarantine";
-
     private ConcurrentDictionary<TenantId, long> _entries = new();
 
     /// <summary>Returns the form in which a junk row is stored in the quarantine.</summary>
@@ -31,7 +28,7 @@ internal sealed class QuarantineRows(
         LastError = "quarantined",
         Remote = row.Remote is { } remote
             ? remote with { Marks = (remote.Marks & ~SpoolMarks.HeldByOperator) | SpoolMarks.Quarantined }
-            : new RemoteCopy(new QueueKey(NoDestination, tenant), SpoolMarks.Quarantined),
+            : RemoteCopy.InQuarantine(tenant),
     };
 
     /// <summary>Returns how long the tenant's junk is kept, or null if it has no quarantine or that is full.</summary>

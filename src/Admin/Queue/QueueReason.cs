@@ -1,4 +1,6 @@
 using System.Globalization;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 
@@ -16,6 +18,12 @@ internal static class QueueReason
             return row.LastError is { } error
                 ? $"Delivery to the mailbox failed: {error}. {Attempts(row, now)}"
                 : "It is being delivered to its mailbox.";
+        }
+
+        if (remote.IsHeld && row.LastError == UnbouncedMail.Held)
+        {
+            return "It is held because it could be neither delivered nor bounced; the trace has the reason. "
+                + "'mailcluster queue release' tries again, 'mailcluster queue remove' deletes it.";
         }
 
         if (remote.IsHeld && row.Traits.HasFlag(MessageTraits.Junk))
@@ -50,6 +58,12 @@ internal static class QueueReason
         if (remote.HasFailed)
         {
             return $"It has failed ({row.LastError}). The bounce waits briefly for the results of the other recipients.";
+        }
+
+        if (row is { LastError: ForwardingBudgets.Delayed, NextAttempt: { } due })
+        {
+            return "It is delayed because its user or tenant has reached the forwarding limit "
+                + $"('mailcluster sending show'). Next attempt {In(due, now)}.";
         }
 
         if (trouble is not null)

@@ -25,20 +25,30 @@ internal sealed record SendingChange(
     string? HideClientAddress = null,
     [property: Description("\"on\" adds an ARC seal to forwarded mail")] string? ArcSealing = null,
     [property: Description("The hosted domain whose key seals all forwarded mail, or \"none\" for the forwarding one")]
-    string? ArcDomain = null)
+    string? ArcDomain = null,
+    [property: Description("Remote recipients of one user's forwarded and automatic mail per clock hour")]
+    string? ForwardRecipientsPerHour = null,
+    [property: Description("Remote recipients of one user's forwarded and automatic mail in 24 hours")]
+    string? ForwardRecipientsPerDay = null,
+    [property: Description("Remote recipients of all aliases of a tenant per clock hour")]
+    string? AliasRecipientsPerHour = null,
+    [property: Description("Remote recipients of all aliases of a tenant in 24 hours")]
+    string? AliasRecipientsPerDay = null)
 {
     public static SendingChange From(Func<SendingSetting, string?> value) => new(
         value(SendingSetting.Pool), value(SendingSetting.ForwardPool), value(SendingSetting.UserPerHour),
         value(SendingSetting.UserPerDay), value(SendingSetting.TenantPerHour), value(SendingSetting.TenantPerDay),
         value(SendingSetting.TenantPerMinute), value(SendingSetting.DestinationPerMinute),
         value(SendingSetting.DestinationConnections), value(SendingSetting.HideClientAddress),
-        value(SendingSetting.ArcSealing), value(SendingSetting.ArcDomain));
+        value(SendingSetting.ArcSealing), value(SendingSetting.ArcDomain), value(SendingSetting.ForwardPerHour),
+        value(SendingSetting.ForwardPerDay), value(SendingSetting.AliasPerHour), value(SendingSetting.AliasPerDay));
 
     /// <summary>Returns the fields that are not null.</summary>
     public IEnumerable<(SendingSetting Setting, string Text)> Given() => SendingSetting.All.Zip(
         (string?[])[
             Pool, ForwardPool, UserRecipientsPerHour, UserRecipientsPerDay, TenantRecipientsPerHour,
-            TenantRecipientsPerDay, TenantMessagesPerMinute, DestinationMessagesPerMinute, DestinationConnections,
+            TenantRecipientsPerDay, ForwardRecipientsPerHour, ForwardRecipientsPerDay, AliasRecipientsPerHour,
+            AliasRecipientsPerDay, TenantMessagesPerMinute, DestinationMessagesPerMinute, DestinationConnections,
             HideClientAddress, ArcSealing, ArcDomain,
         ]).Where(static pair => pair.Second is not null).Select(static pair => (pair.First, pair.Second!));
 }

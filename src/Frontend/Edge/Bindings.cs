@@ -72,11 +72,11 @@ internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session,
     /// <summary>The inspectors that check each message before it is accepted, in order.</summary>
     public ImmutableArray<IMessageInspector> Inspectors { get; init; } = [];
 
-    /// <summary>
-    /// Our authserv-id. Authentication-Results headers that use it are removed from unauthenticated clients' mail. Null
-    /// if the listener does not check senders.
-    /// </summary>
+    /// <summary>Our authserv-id, or null if the listener does not check senders.</summary>
     public string? AuthservId { get; init; }
+
+    /// <summary>Our authserv-id. Authentication-Results fields that use it are removed from all mail.</summary>
+    public string? ResultsName { get => field ?? AuthservId; init; }
 
     /// <summary>The clients that may relay to any domain without authentication.</summary>
     public ImmutableArray<IPNetwork> RelayFrom { get; init; } = [];

@@ -56,6 +56,7 @@ internal static class EdgeEndpoints
             {
                 Inspectors = inspectors.Of(smtp),
                 AuthservId = inspectors.AuthservIdOf(smtp),
+                ResultsName = inspectors.ResultsName,
             };
         }
 

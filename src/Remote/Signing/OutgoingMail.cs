@@ -148,6 +148,8 @@ public sealed class OutgoingMail : IOutgoingMail
         ? new(default, transfer.Sender, IsForwarded: true, null)
         : new(transfer.Queue.Tenant, transfer.Sender, transfer.ForwardedBy is not null, transfer.SubmittedBy)
         {
+            Signature = transfer.Signature,
+            Signer = transfer.Signer,
             Seal = transfer is { ArcDomain: { } domain, ForwardedBy: { } alias }
                 ? new SealRequest(
                     domain, DomainName.ToAscii(alias[(alias.LastIndexOf('@') + 1)..]),

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
 using Microsoft.Extensions.Logging;
 using MimeKit;
@@ -11,9 +12,8 @@ namespace MailCluster.Remote.Signing;
 
 /// <summary>Finds the domain whose keys sign a message.</summary>
 /// <remarks>
-/// Receivers compare the signing domain with the From domain. The From domain therefore signs if it belongs to the
-/// sender's tenant; otherwise the envelope sender's domain does. Forwarded mail can have a forged From address of the
-/// tenant, so the From domain signs it only if one of the tenant's users submitted it.
+/// Receivers compare the signing domain with the From domain. The From domain therefore signs if the message's
+/// <see cref="Clearance"/> allows it; otherwise the envelope sender's domain does.
 /// </remarks>
 internal sealed class SigningDomains(
     ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILogger log)
@@ -30,33 +30,23 @@ internal sealed class SigningDomains(
     public async ValueTask<SigningDomain?> FindAsync(
         MessageHeader header, MessageSource source, CancellationToken cancellationToken)
     {
-        var (tenant, sender, isForwarded, submittedBy) = source;
-        if (isForwarded && tenant.Value == 0)
+        source = source.Signature is null ? await OfOldRowAsync(header, source, cancellationToken).ConfigureAwait(false)
+            : source;
+        if (source.Signature == SignatureKind.None)
         {
-            // Mail to an SRS address: no tenant has asked for it to be forwarded, so none signs it.
             return null;
         }
 
-        if (!isForwarded && submittedBy is null && WroteItself(header))
-        {
-            // A bounce is queued under a tenant, but its From address is our postmaster's.
-            tenant = default;
-        }
-
-        // Trust the login and not the envelope sender: a user can write to an alias with any sender address.
-        var userDomain = DomainOf(submittedBy ?? "");
-        var from = DomainOfFrom(header);
-        var isOwn = (!isForwarded && tenant.Value == 0)
-            || await LookUpAsync(userDomain, tenant, cancellationToken).ConfigureAwait(false) is not null;
-        if (isOwn && await LookUpAsync(from, tenant, cancellationToken).ConfigureAwait(false)
+        var isOwn = source.Signature == SignatureKind.Author;
+        if (isOwn && await LookUpAsync(DomainOfFrom(header), source.Signer, cancellationToken).ConfigureAwait(false)
             is { Keys.IsEmpty: false } author)
         {
             return author;
         }
 
-        var returns = DomainOf(sender);
+        var returns = DomainOf(source.Sender);
         return (isOwn || !MayClaim(header, returns))
-            && await LookUpAsync(returns, tenant, cancellationToken).ConfigureAwait(false)
+            && await LookUpAsync(returns, source.Tenant, cancellationToken).ConfigureAwait(false)
                 is { Keys.IsEmpty: false } envelope ? envelope : null;
     }
 
@@ -74,6 +64,34 @@ internal sealed class SigningDomains(
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Chooses the signature for mail that version 0.6.0 has queued or handed over, as it would have.
+    /// </summary>
+    private async ValueTask<MessageSource> OfOldRowAsync(
+        MessageHeader header, MessageSource source, CancellationToken cancellationToken)
+    {
+        var (tenant, _, isForwarded, submittedBy) = source;
+        if (isForwarded && tenant.Value == 0)
+        {
+            // Mail to an SRS address: no tenant has asked for it to be forwarded, so none signs it.
+            return source with { Signature = SignatureKind.None };
+        }
+
+        if (!isForwarded && submittedBy is null && WroteItself(header))
+        {
+            // A bounce is queued under a tenant, but its From address is our postmaster's.
+            tenant = default;
+        }
+
+        var userDomain = DomainOf(submittedBy ?? "");
+        var isOwn = (!isForwarded && tenant.Value == 0)
+            || await LookUpAsync(userDomain, tenant, cancellationToken).ConfigureAwait(false) is not null;
+        return source with
+        {
+            Tenant = tenant, Signer = tenant, Signature = isOwn ? SignatureKind.Author : SignatureKind.Envelope,
+        };
     }
 
     /// <summary>Returns the domain, or null if it is unknown or belongs to another tenant.</summary>

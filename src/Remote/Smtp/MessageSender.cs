@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Smtp.Client;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
@@ -338,6 +339,12 @@ internal sealed class MessageSender(
         if (HasControl(transfer.Sender) || transfer.Recipients.Any(static recipient => HasControl(recipient.Address)))
         {
             return new RemoteReply(0, "5.1.3", "An address contains control characters");
+        }
+
+        if (!SmtpAddress.IsWritable(transfer.Sender)
+            || !transfer.Recipients.All(static recipient => SmtpAddress.IsWritable(recipient.Address)))
+        {
+            return new RemoteReply(0, "5.1.3", "An address is not valid in SMTP");
         }
 
         if (needsUtf8 && !host.Offers(HostExtensions.SmtpUtf8))

@@ -40,6 +40,9 @@ internal sealed record SieveFolder(string Name, IReadOnlyList<string> SpecialUse
 /// <param name="Now">Its offset is the local time zone of the date tests.</param>
 internal sealed record SieveInput(SieveHeader Header, long Size, string From, string To, DateTimeOffset Now)
 {
+    /// <summary>The address user+tag to which an alias has led. It is a second value of the envelope's "to".</summary>
+    public string? AliasTarget { get; init; }
+
     /// <summary>The characters that separate a user from a subaddress (RFC 5233).</summary>
     public string Separators { get; init; } = "+";
 
@@ -59,7 +62,9 @@ internal sealed record SieveInput(SieveHeader Header, long Size, string From, st
     /// <summary>The value is null for a script that does not exist.</summary>
     public Dictionary<SieveNeed.Script, SieveScript?> Scripts => field ??= [];
 
-    /// <summary>The scripts that had finished when a later one needed data. The next run continues after them.</summary>
+    /// <summary>
+    /// The scripts that had finished when a later one needed data. The next run continues after them.
+    /// </summary>
     public SieveProgress? Progress { get; set; }
 
     /// <summary>Repeated runs share one budget.</summary>

@@ -14,6 +14,9 @@ public abstract record RecipientVerdict
     public sealed record Local(ImmutableArray<MailboxId> Mailboxes) : RecipientVerdict
     {
         public ImmutableArray<RemoteTarget> Elsewhere { get; init; } = [];
+
+        /// <summary>Null unless an alias leads into another tenant or to an address with a tag.</summary>
+        internal AliasResult? Expansion { get; init; }
     }
 
     /// <summary>The domain is hosted here, but the user does not exist (550 5.1.1).</summary>

@@ -274,6 +274,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         (_recipients ??= []).Add(new(path, verdict.Mailboxes)
         {
             Elsewhere = verdict.Elsewhere,
+            Expansion = verdict.Expansion,
             Notify = parameters.Notify,
             OriginalRecipient = parameters.OriginalRecipient,
         });

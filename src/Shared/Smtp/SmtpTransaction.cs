@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 
 namespace MailCluster.Shared.Smtp;
 
@@ -20,17 +21,31 @@ public enum SmtpBodyKind
 /// <param name="Owner">The mailbox of the user whose mail is forwarded; null if there is no such user.</param>
 public sealed record RemoteTarget(string Address, QueueKey Queue, string? ForwardedBy = null, MailboxId? Owner = null)
 {
+    private readonly MailRoute? _route;
+
     /// <summary>The address is in a hosted domain whose unknown recipients go on to a relay host.</summary>
     internal bool IsForRelayDomain { get; init; }
 
     /// <summary>The copy comes from a client that may not relay, and is only passed on to a relay host.</summary>
     internal bool IsRelayed { get; init; }
+
+    /// <summary>How the address was reached. Unless it is set, it follows from the other properties.</summary>
+    internal MailRoute Route
+    {
+        get => _route ?? (ForwardedBy is null
+            ? new(IsForRelayDomain ? RouteKind.RelayHost : RouteKind.Direct)
+            : new(RouteKind.Forward, Queue.Tenant, new(Owner?.Value ?? 0)));
+        init => _route = value;
+    }
 }
 
 /// <summary>An accepted recipient, with the mailboxes and remote addresses to which it resolves.</summary>
 public sealed record SmtpRecipient(SmtpPath Path, ImmutableArray<MailboxId> Mailboxes)
 {
     public ImmutableArray<RemoteTarget> Elsewhere { get; init; } = [];
+
+    /// <inheritdoc cref="RecipientVerdict.Local.Expansion"/>
+    internal AliasResult? Expansion { get; init; }
 
     public NotifyOn Notify { get; init; }
 

@@ -74,41 +74,7 @@ public static class TraceHeaders
     public static string AddressOf(SmtpPath path)
     {
         ArgumentNullException.ThrowIfNull(path);
-        if (path.IsNull)
-        {
-            return string.Empty;
-        }
-
-        var local = IsDotString(path.LocalPart)
-            ? path.LocalPart
-            : Quoted(path.LocalPart);
-        return path.Domain is null ? local : local + "@" + path.Domain;
-    }
-
-    /// <summary>Quoted-string (RFC 5321 §4.1.2).</summary>
-    private static string Quoted(string local)
-    {
-        var escaped = local.Replace("\\", "\\\\", StringComparison.Ordinal)
-            .Replace("\"", "\\\"", StringComparison.Ordinal);
-        return $"\"{escaped}\"";
-    }
-
-    private static bool IsDotString(string local)
-    {
-        if (local.Length == 0 || local[0] == '.' || local[^1] == '.' || local.Contains("..", StringComparison.Ordinal))
-        {
-            return false;
-        }
-
-        foreach (var c in local)
-        {
-            if (c < 0x80 && c != '.' && !Wire.AsciiSets.Atext.Contains((byte)c))
-            {
-                return false;
-            }
-        }
-
-        return true;
+        return SmtpAddress.Write(path);
     }
 
     /// <summary>address-literal (RFC 5321 §4.1.3).</summary>

@@ -107,6 +107,9 @@ internal sealed class CommitColumns
     public readonly List<int> SpoolMarks = [];
     public readonly List<string?> SpoolForwardedBy = [];
     public readonly List<string?> SpoolOthers = [];
+    public readonly List<string?> SpoolOrigin = [];
+    public readonly List<string?> SpoolRoute = [];
+    public readonly List<string?> SpoolAliasTarget = [];
     public readonly List<long> MarkId = [];
     public readonly List<int> MarkAdded = [];
     public readonly List<int> MarkRemoved = [];
@@ -170,6 +173,7 @@ internal sealed class CommitColumns
         SpoolUser.Clear, SpoolQueued.Clear, SpoolAttempts.Clear, SpoolNext.Clear, SpoolError.Clear, SpoolTraits.Clear,
         SpoolNotify.Clear, SpoolOriginalRecipient.Clear, SpoolReturn.Clear, SpoolEnvelopeId.Clear,
         SpoolDestination.Clear, SpoolTenant.Clear, SpoolMarks.Clear, SpoolForwardedBy.Clear,
+        SpoolOrigin.Clear, SpoolRoute.Clear, SpoolAliasTarget.Clear,
         MarkId.Clear, MarkAdded.Clear, MarkRemoved.Clear, SentAccount.Clear,
         SentHour.Clear, SentRecipients.Clear, SentHourMost.Clear, SentDayMost.Clear, DeferId.Clear,
         DeferAttempts.Clear, DeferNext.Clear, DeferError.Clear, DeleteMailbox.Clear, DeleteFolder.Clear,

@@ -112,12 +112,13 @@ internal static class CommitSql
     public const string InsertSpool =
         "INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, "
         + "body_type, smtputf8, authenticated_user, queued, attempts, next_attempt, last_error, traits, notify, orcpt, "
-        + "ret, envid, destination, marks, forwarded_by, other_recipients) "
+        + "ret, envid, destination, marks, forwarded_by, origin, route, alias_target, other_recipients) "
         + "SELECT u.id, coalesce(u.tenant, (SELECT tenant FROM mailbox WHERE id = u.mailbox)), u.shard, "
         + "u.destination IS NULL, u.body, u.octets, "
         + "u.wire_octets, u.sender, u.recipient, u.mailbox, u.body_type, u.smtputf8, u.authenticated_user, u.queued, "
         + "u.attempts, u.next_attempt, u.last_error, u.traits, u.notify, u.orcpt, u.ret, u.envid, u.destination, "
-        + "u.marks, u.forwarded_by, u.other_recipients FROM (SELECT unnest($1::bigint[]) AS id, "
+        + "u.marks, u.forwarded_by, u.origin, u.route, u.alias_target, u.other_recipients "
+        + "FROM (SELECT unnest($1::bigint[]) AS id, "
         + "unnest($2::bigint[]) AS mailbox, unnest($3::int[]) AS shard, unnest($4::bigint[]) AS body, "
         + "unnest($5::bigint[]) AS octets, unnest($6::bigint[]) AS wire_octets, unnest($7::text[]) AS sender, "
         + "unnest($8::text[]) AS recipient, unnest($9::text[]) AS body_type, unnest($10::boolean[]) AS smtputf8, "
@@ -126,7 +127,8 @@ internal static class CommitSql
         + "unnest($16::int[]) AS traits, unnest($17::text[]) AS notify, unnest($18::text[]) AS orcpt, "
         + "unnest($19::text[]) AS ret, unnest($20::text[]) AS envid, unnest($21::text[]) AS destination, "
         + "unnest($22::bigint[]) AS tenant, unnest($23::int[]) AS marks, "
-        + "unnest($24::text[]) AS forwarded_by, unnest($25::text[]) AS other_recipients) u";
+        + "unnest($24::text[]) AS forwarded_by, unnest($25::text[]) AS origin, unnest($26::text[]) AS route, "
+        + "unnest($27::text[]) AS alias_target, unnest($28::text[]) AS other_recipients) u";
 
     // A write batch that delivers from the spool names the body that it puts into the mailbox. Usually that is the body
     // of the spool row, which then stays referenced. Any other body must exist, and is locked as in FindBodies.

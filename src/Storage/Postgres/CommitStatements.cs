@@ -173,7 +173,8 @@ internal sealed class CommitStatements : IDisposable
         List(c.SpoolBodyType), List(c.SpoolUtf8), List(c.SpoolUser), List(c.SpoolQueued), List(c.SpoolAttempts),
         List(c.SpoolNext), List(c.SpoolError), List(c.SpoolTraits), List(c.SpoolNotify), List(c.SpoolOriginalRecipient),
         List(c.SpoolReturn), List(c.SpoolEnvelopeId), List(c.SpoolDestination), List(c.SpoolTenant),
-        List(c.SpoolMarks), List(c.SpoolForwardedBy), List(c.SpoolOthers));
+        List(c.SpoolMarks), List(c.SpoolForwardedBy), List(c.SpoolOrigin), List(c.SpoolRoute),
+        List(c.SpoolAliasTarget), List(c.SpoolOthers));
 
     private static NpgsqlParameter<List<T>> List<T>(List<T> values) => new() { TypedValue = values };
 

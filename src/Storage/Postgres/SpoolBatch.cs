@@ -47,6 +47,9 @@ internal sealed class SpoolBatch(CommitColumns columns)
         columns.SpoolMarks.Add((int)(row.Remote?.Marks ?? SpoolMarks.None));
         columns.SpoolForwardedBy.Add(row.Remote?.ForwardedBy);
         columns.SpoolOthers.Add(SpoolText.Others(row.Envelope.Others));
+        columns.SpoolOrigin.Add(OriginText.Write(row.Envelope.Origin));
+        columns.SpoolRoute.Add(OriginText.Write(row.Remote?.Clearance));
+        columns.SpoolAliasTarget.Add(row.Envelope.AliasTarget);
     }
 
     public string? Defer(StoreOperation.DeferSpooled deferred)

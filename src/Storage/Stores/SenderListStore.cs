@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Policy;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores;
@@ -8,7 +9,7 @@ namespace MailCluster.Storage.Stores;
 /// The allowed and blocked senders of tenants and users. Nodes cache only which owners have a list, so they are
 /// notified when a list gets its first entry.
 /// </summary>
-internal sealed class SenderListStore(ISqlEngine engine)
+internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
 {
     public const int EntriesMax = 10_000;
 

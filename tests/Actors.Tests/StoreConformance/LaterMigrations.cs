@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoOrigin +
         UndoDirectoryRouting +
         UndoLocalCopies +
         UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
@@ -26,6 +27,10 @@ internal static class LaterMigrations
     private const string UndoDirectoryRouting =
         "ALTER TABLE tenant_directory DROP COLUMN client_key; ALTER TABLE account DROP COLUMN directory_no_login; "
         + "ALTER TABLE alias DROP COLUMN from_group; ";
+
+    private const string UndoOrigin =
+        "ALTER TABLE spool DROP COLUMN origin; ALTER TABLE spool DROP COLUMN route; "
+        + "ALTER TABLE spool DROP COLUMN alias_target; ";
 
     private const string UndoSendingPolicy =
         "DROP TABLE source_address; DROP TABLE tenant_sending; DROP TABLE account_sending; "

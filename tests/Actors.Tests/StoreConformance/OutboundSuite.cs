@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using Xunit;
 
@@ -11,6 +12,36 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private static readonly DateTimeOffset Start = StoreSteps.Received;
     private static readonly QueueKey Queue = new("remote.test", new TenantId(7));
+
+    [Fact]
+    public async Task A_row_comes_back_with_its_origin_its_clearance_and_its_alias_target()
+    {
+        var alice = await Store.AddUserAsync();
+        var body = Store.Body("text");
+        var origin = new MailOrigin(OriginKind.User, new(3), new(1L << 40), AddressProof.Login, AddressProof.None);
+        var target = new RemoteTarget("bob@remote.test", Queue, "info@example.test")
+        {
+            Route = new(RouteKind.Forward, new(8), new(9), HasCopy: true),
+        };
+        var (remote, local) = (Row(Queue, body), Row(Queue, body));
+        SpoolRow[] rows =
+        [
+            remote with
+            {
+                Envelope = remote.Envelope with { Origin = origin }, Remote = RemoteCopy.For(origin, target),
+            },
+            local with
+            {
+                Mailbox = alice,
+                Envelope = local.Envelope with { Origin = MailOrigin.Host, AliasTarget = "alice+tag@example.test" },
+                Remote = null,
+            },
+        ];
+
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync([body, .. rows.Select(Insert)]));
+
+        Assert.Equal(rows, await Store.Spool.ListAsync(new SpoolFilter(), default, 100, Token));
+    }
 
     [Fact]
     public async Task A_row_comes_back_with_its_queue_its_marks_and_all_wishes_also_after_a_crash()

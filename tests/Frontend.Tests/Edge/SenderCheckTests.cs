@@ -156,7 +156,8 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
         Assert.StartsWith(
             "250 2.0.0", await SendAsync(author, Forger, checks, field, isOurHost, isUser), StringComparison.Ordinal);
 
-        Assert.Contains($"\r\n{field}From: ", await FetchAsync(), StringComparison.Ordinal);
+        // Nothing is added, and results in our name are removed on every listener.
+        Assert.DoesNotContain("Authentication-Results", await FetchAsync(), StringComparison.Ordinal);
         Assert.Equal(0, node.Dns.Questions($"_dmarc.{author}", DnsRecordType.Txt));
         Assert.Equal(0, node.Dns.Questions(author, DnsRecordType.Txt));
     }

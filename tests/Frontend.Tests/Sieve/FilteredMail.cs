@@ -139,11 +139,15 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
     private sealed class Judge(bool isJunk, OriginResult? spf) : IMessageInspector
     {
         public ValueTask<InspectionVerdict> InspectAsync(
-            ArrivedMessage message, CancellationToken cancellationToken) =>
-            ValueTask.FromResult<InspectionVerdict>(new InspectionVerdict.Pass
+            ArrivedMessage message, CancellationToken cancellationToken)
+        {
+            message.Findings.Origin = spf is { } code
+                ? new([new(OriginMethod.Spf, code, "why", [])], default, default, "", false) : null;
+            return ValueTask.FromResult<InspectionVerdict>(new InspectionVerdict.Pass
             {
                 IsJunk = isJunk, Fields = spf is { } result ? [FieldOf(result)] : [],
             });
+        }
 
         private static HeaderField FieldOf(OriginResult result)
         {

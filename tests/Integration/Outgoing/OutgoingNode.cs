@@ -127,6 +127,8 @@ internal sealed class NodeApi(Node node, string token)
         Sending.ByDots(dialogue, Encoding.Latin1.GetBytes(message));
     }
 
+    public List<StoredMessage> Mailbox(string user) => Maildrop.Read(node.Pop3, user, Password);
+
     /// <summary>Waits until the trace of an address contains the text.</summary>
     public void AwaitTrace(string address, string text)
     {

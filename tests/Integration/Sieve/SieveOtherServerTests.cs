@@ -9,16 +9,15 @@ namespace MailCluster.Integration.Sieve;
 public sealed class SieveOtherServerTests
 {
     [Fact]
-    public void Redirects_and_replies_leave_like_forwarded_mail_and_are_held_at_the_sending_limit()
+    public void Redirects_and_replies_leave_like_forwarded_mail_and_are_delayed_at_the_forwarding_limit()
     {
         using Workplace workplace = new();
         using OtherHosts hosts = new();
         (Receiver far, Receiver origin) = (hosts.Add("far.test"), hosts.Add("elsewhere.test"));
         NodeSettings settings = new(workplace);
         hosts.Connect(settings);
-        settings.Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = "unlimited";
-        settings.Root["Outbound"]!["MaxRecipientsPerUserAndDay"] = 2;
         using Node node = Node.Start(settings);
+        node.Admin("sending", "set", "--user", Node.User(1), "--forward-per-day", "2");
         node.Admin("sieve", "put", Node.User(1), "--activate", workplace.Write("a.sieve", """
             require ["editheader", "vacation"];
             vacation "Away";
@@ -38,13 +37,14 @@ public sealed class SieveOtherServerTests
         Assert.DoesNotContain("Return-Path", copy.Text, StringComparison.Ordinal);
         Assert.Equal("", reply.Sender);
         Assert.Contains("Subject: Auto: first\r\n", reply.Text, StringComparison.Ordinal);
-        Until.True(() => node.Mailbox(1).Count == 1, "the message that came back is kept");
-        Assert.Contains("came back", node.Mailbox(1)[0].Text, StringComparison.Ordinal);
-        Assert.Contains(
-            "a sending limit is reached", node.Admin("trace", "--address", Node.User(1)), StringComparison.Ordinal);
+        Until.True(() => node.Mailbox(1).Count == 2, "the message that came back is kept, and the user is told");
+        Assert.Contains(node.Mailbox(1), mail => mail.Text.Contains("came back", StringComparison.Ordinal));
+        Assert.Contains(node.Mailbox(1), mail => mail.Text.Contains("mail is delayed", StringComparison.Ordinal));
+        Assert.Contains("forwarding limit is reached", node.Admin("queue", "list", "--json"), StringComparison.Ordinal);
         Assert.Single(far.Taken);
-        node.Admin("queue", "release", "--user", Node.User(1));
-        Until.True(() => far.Taken.Length == 2, "the held copy is sent");
+        node.Admin("sending", "set", "--user", Node.User(1), "--forward-per-day", "inherit");
+        node.Admin("queue", "retry", "--all");
+        Until.True(() => far.Taken.Length == 2, "the delayed copy is sent");
     }
 
     [Fact]

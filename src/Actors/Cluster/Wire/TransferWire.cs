@@ -2,6 +2,7 @@ using System.Net;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using Kind = MailCluster.Actors.Cluster.Wire.TransferState.Types.Kind;
 
@@ -41,6 +42,8 @@ internal static class TransferWire
         },
         ArcDomain = transfer.ArcDomain ?? "",
         ConnectionsMax = transfer.ConnectionsMax,
+        Signature = (int)(transfer.Signature ?? 0),
+        Signer = transfer.Signer.Value,
     };
 
     public static Transfer Read(RunTransfer request) => new(
@@ -58,6 +61,8 @@ internal static class TransferWire
             [.. request.Sources.Select(static one => new SourceAddress(IPAddress.Parse(one.Address), one.HeloName))]),
         ArcDomain = OrNull(request.ArcDomain),
         ConnectionsMax = request.ConnectionsMax,
+        Signature = request.Signature == 0 ? null : (SignatureKind)request.Signature,
+        Signer = new(request.Signer),
     };
 
     public static TransferState Write(TransferEnd end) => end switch

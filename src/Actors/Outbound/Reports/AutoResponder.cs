@@ -36,7 +36,8 @@ public sealed class AutoResponder
     internal void Accepted(AcceptedMessage message)
     {
         // Junk gets no reply, because its sender is usually forged.
-        if (_away.Numbers.Count == 0 || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk))
+        if (_away.Numbers.Count == 0 || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk)
+            || !message.Origin.MayBeAnswered)
         {
             return;
         }
@@ -156,7 +157,8 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
             && await _parts.Store.TryTakeTurnAsync(
                 arrived.Mailbox, arrived.Sender.ToLowerInvariant(), now - Interval, now, CancellationToken.None))
         {
-            var mail = await _parts.Reports.AnswerAsync(reply, arrived.Header, arrived.Sender, arrived.Address, now);
+            var mail = await _parts.Reports.AnswerAsync(
+                reply, arrived.Mailbox, arrived.Header, arrived.Sender, arrived.Address, now);
             await _parts.Spool.AcceptAsync(mail);
         }
 

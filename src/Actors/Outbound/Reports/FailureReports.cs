@@ -36,6 +36,9 @@ internal sealed class FailureReports(
 
     private int _waiting;
 
+    /// <summary>If null, mail that cannot be bounced is dropped.</summary>
+    public UnbouncedMail? Unbounced { get; init; }
+
     /// <param name="failed">The copies of one message that have just failed permanently; at least one.</param>
     /// <param name="deferred">The copies that the same commit defers. The bounce does not wait for them.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -118,12 +121,17 @@ internal sealed class FailureReports(
     private async ValueTask<PlannedWrites> ReturnAsync(List<ReportedCopy> failed)
     {
         var report = await reports.DraftAsync(ReportedAction.Failed, failed);
+        var kept = Unbounced is null ? [] : await Unbounced.KeepAsync(failed, report);
         return new(
-            [.. report.Operations, .. failed.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id))],
+            [
+                .. report.Operations, .. kept.Select(static row => new StoreOperation.InsertSpool(row)),
+                .. failed.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id)),
+            ],
             () =>
             {
                 reports.Count(ReportedAction.Failed, report);
-                committed(report.Rows);
+                Unbounced?.Committed(kept);
+                committed([.. report.Rows, .. kept]);
             });
     }
 

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
 using Microsoft.Extensions.Logging;
@@ -28,6 +31,9 @@ public sealed class SenderReports(
     private const int ReturnedOctetsLeast = 8 * 1024;
 
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
+
+    /// <summary>If null, a mailbox is taken to belong to the tenant of the address that it was reached by.</summary>
+    internal MailboxOwners? Owners { get; init; }
 
     /// <param name="copies">Copies of one message.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -65,14 +71,18 @@ public sealed class SenderReports(
 
         var now = time.GetUtcNow();
         var due = ReportPolicy.Due(first.Envelope.Sender, copies.Select(copy => Recipient(copy, action, now)));
-        if (due.IsEmpty)
+        if (due.IsEmpty || first.Envelope.Origin is { MayBeAnswered: false })
         {
             return ReportMail.None;
         }
 
-        var tenant = first.Remote?.Queue.Tenant
-            ?? await routes.TenantOfAsync(first.Envelope.Recipient, CancellationToken.None);
-        var verdict = await routes.AnywhereAsync(first.Envelope.Sender, tenant, CancellationToken.None);
+        var origin = await OriginOfReportAsync(first, action);
+        var tenant = first.Remote?.Queue.Tenant ?? origin.Tenant;
+
+        // A user who names a sender in another tenant must not get round that sender's block list with a DSN.
+        var verdict = first.Envelope.Origin is { Kind: OriginKind.User, OwnsSender: false }
+            ? await routes.FromTenantAsync(first.Envelope.Sender, tenant, [first.Envelope.AuthenticatedUser ?? ""])
+            : await routes.AnywhereAsync(first.Envelope.Sender, tenant, CancellationToken.None);
         if (verdict is RecipientVerdict.Disabled && action == ReportedAction.Failed
             && first.Envelope.AuthenticatedUser is { } user)
         {
@@ -95,7 +105,7 @@ public sealed class SenderReports(
         }
 
         // A DSN quotes the header, so it needs the same protection as the message (RFC 8689 §5).
-        return MailOf(report, body, to, now, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);
+        return MailOf(report, body, to, now, origin, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);
     }
 
     /// <summary>
@@ -103,30 +113,67 @@ public sealed class SenderReports(
     /// is undeliverable.
     /// </summary>
     /// <param name="header">Header of the message that is answered.</param>
+    /// <param name="address">The address that the message was sent to.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal ValueTask<ReportMail> AnswerAsync(
-        AutoReply reply, ReadOnlyMemory<byte> header, string sender, string address, DateTimeOffset now) =>
-        ComposeAsync(
-            sender, address, now, body => AutomaticReply.Write(reply, header.Span, sender, address, body, now));
+    internal async ValueTask<ReportMail> AnswerAsync(
+        AutoReply reply, MailboxId mailbox, ReadOnlyMemory<byte> header, string sender, string address,
+        DateTimeOffset now)
+    {
+        var account = Owners is null
+            ? await routes.Directory.FindLoginAsync(address, CancellationToken.None) : await Owners.FindAsync(mailbox);
+        if (account is null)
+        {
+            return ReportMail.None;
+        }
+
+        // The message may have come through somebody's forwarding, or through an alias of another tenant.
+        var user = new SaslIdentity(account.Id, account.Tenant, account.Address);
+        var from = await routes.IsOwnAsync(address, user, CancellationToken.None) ? address : user.Address;
+        return await ComposeAsync(
+            sender, user, from, now, body => AutomaticReply.Write(reply, header.Span, sender, from, body, now));
+    }
 
     /// <summary>Like <see cref="AnswerAsync"/>, for any automatic message on behalf of a user.</summary>
+    /// <param name="from">The address in From, which must be one that the user may send from.</param>
+    /// <param name="isTenants">
+    /// True if the tenant's or the host's script sends it. It then counts against the tenant.
+    /// </param>
     internal async ValueTask<ReportMail> ComposeAsync(
-        string recipient, string address, DateTimeOffset now, Func<BodyId, WrittenMessage> write)
+        string recipient, SaslIdentity user, string from, DateTimeOffset now, Func<BodyId, WrittenMessage> write,
+        bool isTenants = false)
     {
-        var tenant = await routes.TenantOfAsync(address, CancellationToken.None);
-        if (await routes.IsSuspendedAsync(address, CancellationToken.None)
-            || await routes.AnywhereAsync(recipient, tenant, CancellationToken.None) is not RecipientVerdict.Local to)
+        if (await routes.IsSuspendedAsync(user.Address, CancellationToken.None)
+            || await routes.FromTenantAsync(recipient, user.Tenant, [from, user.Address])
+                is not RecipientVerdict.Local to)
         {
             return ReportMail.None;
         }
 
         var body = bodies.NextId();
         var mail = write(body);
-
-        // If another tenant forwards the reply, omit the user, so that it is signed as this server's own mail.
-        var user = to.Elsewhere.All(target => target.Queue.Tenant == tenant) ? address : null;
+        var origin = MailOrigin.Generated(OriginKind.Reply, user.Tenant, isTenants ? default : user.Account);
         return mail.Octets.Length > BodyLayout.HeadOctetsMax
-            ? ReportMail.None : MailOf(mail, body, to, now, user: user);
+            ? ReportMail.None : MailOf(mail, body, to, now, origin, user: user.Address);
+    }
+
+    /// <summary>A DSN counts against the user or tenant that has received, forwarded or sent the copy.</summary>
+    private async ValueTask<MailOrigin> OriginOfReportAsync(SpoolRow row, ReportedAction action)
+    {
+        var (tenant, user) = row.Remote switch
+        {
+            { Clearance.Route: var route } when route.Tenant != default => (route.Tenant, route.User),
+            { Clearance.Charge: var charge } when charge.Tenant != default => (charge.Tenant, charge.User),
+            { } remote => (remote.Queue.Tenant, default(AccountId)),
+            _ => Owners is not null && row.Mailbox != default && await Owners.FindAsync(row.Mailbox) is { } owner
+                ? (owner.Tenant, owner.Id)
+                : (await routes.TenantOfAsync(row.Envelope.Recipient, CancellationToken.None), default(AccountId)),
+        };
+
+        // A user who names somebody else as the sender has aimed the DSN, and it carries that user's text.
+        return row.Envelope.Origin is { Kind: OriginKind.User, OwnsSender: false } aimed
+            && (user == default || action != ReportedAction.Failed)
+                ? MailOrigin.Generated(OriginKind.Report, aimed.Tenant, aimed.User)
+                : MailOrigin.Generated(OriginKind.Report, tenant, user);
     }
 
     private ReportedRecipient Recipient(ReportedCopy copy, ReportedAction action, DateTimeOffset now)
@@ -189,8 +236,8 @@ public sealed class SenderReports(
     /// Creates the spool rows for a generated message. It has the null sender, so that it is never answered.
     /// </summary>
     /// <param name="user">The address for which an automatic reply is sent; its suspension stops the reply.</param>
-    private ReportMail MailOf(
-        WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now,
+    internal ReportMail MailOf(
+        WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now, MailOrigin origin,
         SpoolMarks marks = SpoolMarks.None, string? user = null)
     {
         var wire = default(WireOctetCounter);
@@ -198,7 +245,7 @@ public sealed class SenderReports(
         ImmutableArray<SpoolRow> rows =
         [
             .. to.Mailboxes.Select(mailbox => Row(mailbox, mail.Recipient, null)),
-            .. to.Elsewhere.Select(target => Row(default, target.Address, new RemoteCopy(target.Queue, marks))),
+            .. to.Elsewhere.Select(target => Row(default, target.Address, RemoteCopy.For(origin, target, marks))),
         ];
         return new(
             [
@@ -209,8 +256,8 @@ public sealed class SenderReports(
 
         SpoolRow Row(MailboxId mailbox, string recipient, RemoteCopy? remote) => new(
             spool.NextId(), mailbox, body, (uint)mail.Octets.Length, (uint)wire.Total(finish: true),
-            new SpoolEnvelope("", recipient, mail.Body, mail.IsSmtpUtf8, user), now, 0, DateTimeOffset.UnixEpoch, null,
-            mail.IsSmtpUtf8 ? MessageTraits.Utf8Header : MessageTraits.None)
+            new SpoolEnvelope("", recipient, mail.Body, mail.IsSmtpUtf8, user) { Origin = origin }, now, 0,
+            DateTimeOffset.UnixEpoch, null, mail.IsSmtpUtf8 ? MessageTraits.Utf8Header : MessageTraits.None)
         {
             Remote = remote,
         };

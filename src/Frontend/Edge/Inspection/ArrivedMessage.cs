@@ -33,6 +33,9 @@ internal sealed record ArrivedMessage(
     /// <summary>True if the client is neither authenticated nor listed in RelayFrom.</summary>
     public bool IsFromStranger { get; init; }
 
+    /// <summary>True if the client is listed in RelayFrom.</summary>
+    public bool IsFromHost { get; init; }
+
     /// <summary>Shared by all inspectors of the message.</summary>
     public MessageFindings Findings { get; } = new();
 

@@ -1,49 +1,68 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Remote.Signing;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
-/// Rejects a user's outbound mail if the From header names someone else, because our DKIM signature would vouch for it.
+/// Finds out which sender addresses of a message belong to the user who has logged in. Mail that leaves the user's
+/// tenant is rejected if it names someone else (invariant I12).
 /// </summary>
 /// <param name="sending">Is told of the address for which the user needed a send-as grant.</param>
-internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy? sending = null) : IMessageInspector
+internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy sending) : IMessageInspector
 {
     private static readonly InspectionVerdict.Refuse NotYours =
         new(new SmtpReply(550, "5.7.1", "The address in From: is not one of yours"));
 
-    /// <summary>True if a user sends to a remote recipient. The envelope sender is checked in the same case.</summary>
-    public static bool AppliesTo(SendingParty party, SmtpTransaction envelope) =>
-        party is { User: not null, IsTrusted: false }
-        && envelope.Recipients.Any(static to => to.Elsewhere.Any(static target => target.ForwardedBy is null));
-
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)
     {
-        if (await MessageAuthors.ReadAsync(message.Octets, cancellationToken).ConfigureAwait(false) is not { } authors)
+        var (envelope, user) = (message.Envelope, message.Envelope.User!);
+        var authors = await MessageAuthors.ReadAsync(message.Octets, cancellationToken).ConfigureAwait(false);
+        var ownsAuthors = authors is not null;
+        foreach (var author in authors ?? [])
         {
-            return NotYours;
+            ownsAuthors = ownsAuthors && await routes.IsOwnAsync(author, user, cancellationToken).ConfigureAwait(false);
         }
 
-        foreach (var author in authors)
+        var ownsSender = await routes.IsOwnAsync(envelope.From, user, cancellationToken).ConfigureAwait(false);
+        var otherwise = message.IsFromHost ? AddressProof.Host : AddressProof.None;
+        var origin = message.Findings.Submitter = MailOrigin.Of(
+            user, ownsSender ? AddressProof.Login : otherwise, ownsAuthors ? AddressProof.Login : otherwise);
+        if (message.IsFromHost || !await LeavesTenantAsync(envelope).ConfigureAwait(false))
         {
-            if (!await routes.IsOwnAsync(author, message.Envelope.User!, cancellationToken).ConfigureAwait(false))
-            {
-                return NotYours;
-            }
+            return InspectionVerdict.Pass.Unchanged;
         }
 
-        foreach (var address in authors.Append(TraceHeaders.AddressOf(message.Envelope.From)))
+        if (!Clearance.MayChangeTenant(origin))
         {
-            if (sending is { SentAs: null }
-                && await routes.NeedsGrantAsync(address, message.Envelope.User!, cancellationToken)
-                    .ConfigureAwait(false))
+            return ownsSender ? NotYours : new InspectionVerdict.Refuse(SmtpReplies.ForeignSender.Value);
+        }
+
+        foreach (var address in authors!.Append(SmtpAddress.Write(envelope.From)))
+        {
+            if (sending.SentAs is null
+                && await routes.NeedsGrantAsync(address, user, cancellationToken).ConfigureAwait(false))
             {
                 sending.SentAs = address;
             }
         }
 
         return InspectionVerdict.Pass.Unchanged;
+    }
+
+    private async ValueTask<bool> LeavesTenantAsync(SmtpTransaction envelope)
+    {
+        foreach (var to in envelope.Recipients)
+        {
+            if (await routes.NeedsOwnAddressAsync(envelope.User!, to.Path, to.Elsewhere, to.Expansion)
+                .ConfigureAwait(false))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

@@ -19,9 +19,12 @@ internal sealed class BindingInspectors(
         .. binding.Milters.Select(milter => Milter(milter, binding)),
     ];
 
+    /// <summary>Our name in Authentication-Results fields (RFC 8601 §2.5).</summary>
+    public string ResultsName => options.Smtp.SenderChecks.Name ?? options.Outbound.HostName ?? options.Node.Name;
+
     /// <summary>Returns null if the listener does not check senders.</summary>
-    public string? AuthservIdOf(SmtpBindingOptions binding) => binding.SenderChecks == SenderChecks.Off
-        ? null : options.Smtp.SenderChecks.Name ?? options.Outbound.HostName ?? options.Node.Name;
+    public string? AuthservIdOf(SmtpBindingOptions binding) =>
+        binding.SenderChecks == SenderChecks.Off ? null : ResultsName;
 
     public void Dispose() => _clients.ForEach(static client => client.Dispose());
 

@@ -1,5 +1,6 @@
 using MailCluster.Frontend.Edge.Policy;
 using MailCluster.Remote.Origin;
+using MailCluster.Shared.Sending;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
@@ -8,6 +9,11 @@ internal sealed class MessageFindings
 {
     /// <summary>Null if the listener does not check senders.</summary>
     public OriginReport? Origin { get; set; }
+
+    /// <summary>
+    /// The origin of a user's message, with the addresses that the login proves. Null for other mail.
+    /// </summary>
+    public MailOrigin? Submitter { get; set; }
 
     /// <summary>Why the message is junk, such as "a filter marked it as junk". Null if it is not.</summary>
     public string? JunkReason { get; set; }

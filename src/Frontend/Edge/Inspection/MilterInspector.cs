@@ -165,6 +165,7 @@ internal sealed class MilterInspector(
             : (new SmtpRecipient(path, local.Mailboxes)
             {
                 Elsewhere = local.Elsewhere,
+                Expansion = local.Expansion,
                 Notify = parameters.Notify,
                 OriginalRecipient = parameters.OriginalRecipient,
             }, "");

@@ -23,13 +23,11 @@ internal sealed class IncomingPolicy(
 
     public SortedDelivery Delivery => field ??= services.GetRequiredService<SortedDelivery>();
 
-    /// <summary>Returns the user of each copy, or null for a remote copy that belongs to no user.</summary>
-    public static IEnumerable<MailboxId?> UsersOf(IEnumerable<MailboxId> mailboxes, IEnumerable<RemoteTarget> remote) =>
-        mailboxes.Select(static mailbox => (MailboxId?)mailbox).Concat(remote.Select(static target => target.Owner));
-
     /// <summary>Whether any check concerns the recipient. If none is in use, it reads only the caches.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<bool> ConcernsAsync(SmtpPath path, RecipientVerdict.Local verdict, bool isStranger)
+    /// <param name="neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
+    public async ValueTask<bool> ConcernsAsync(
+        SmtpPath path, RecipientVerdict.Local verdict, bool isStranger, TenantId? neighbour)
     {
         foreach (var target in verdict.Elsewhere)
         {
@@ -39,13 +37,15 @@ internal sealed class IncomingPolicy(
             }
         }
 
-        if (!isStranger || _checksAllClients)
+        if (isStranger ? _checksAllClients : neighbour is null)
         {
             return isStranger;
         }
 
         var all = await owners.GetAsync();
-        return all.Count > 0 && await HasOwnerAsync(all, path, verdict);
+        return all.Count > 0 && (await HasOwnerAsync(all, path, verdict) || (verdict.Expansion is { LeavesTenant: true }
+            && new ListScope(null, verdict.Expansion, neighbour).OwnersOf(verdict.Mailboxes, verdict.Elsewhere)
+                .Any(all.Contains)));
     }
 
     private async ValueTask<bool> HasOwnerAsync(HashSet<ListOwner> all, SmtpPath path, RecipientVerdict.Local verdict)

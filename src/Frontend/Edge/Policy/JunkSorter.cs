@@ -8,6 +8,7 @@ using MailCluster.Remote.Lists;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.Smtp;
 using MailCluster.Shared;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
@@ -38,9 +39,6 @@ internal sealed class JunkSorter(
     private static readonly SmtpReply RelayLoop =
         new(554, "5.4.6", "Mail loop: the relay host keeps returning this message");
 
-    public static IEnumerable<ListOwner> OwnersOf(TenantId? tenant, IEnumerable<MailboxId?> users) =>
-        users.OfType<MailboxId>().Select(ListOwner.Of).Concat(tenant is { } id ? [ListOwner.Of(id)] : []);
-
     public async ValueTask<InspectionVerdict> SortAsync(
         ArrivedMessage message, IncomingClient client, int passes, CancellationToken cancellationToken)
     {
@@ -52,7 +50,7 @@ internal sealed class JunkSorter(
             return new InspectionVerdict.Refuse(RelayLoop);
         }
 
-        if (!message.IsFromStranger)
+        if (message.IsFromHost)
         {
             return InspectionVerdict.Pass.Unchanged;
         }
@@ -64,11 +62,15 @@ internal sealed class JunkSorter(
             domains.Add(to.Path.Domain is { } name ? await directory.FindHostedAsync(name, cancellationToken) : null);
         }
 
+        // The mail of a user meets only the lists of other tenants.
+        var inside = message.Envelope.User?.Tenant;
         var present = recipients.Zip(domains)
-            .SelectMany(static to => OwnersOf(
-                to.Second?.Tenant, IncomingPolicy.UsersOf(to.First.Mailboxes, to.First.Elsewhere)))
-            .Where(all.Contains).ToHashSet();
-        var listing = client.Score is { Action: >= ListAction.Junk } score
+            .Where(to => inside is null || (to.Second?.Tenant ?? inside) != inside
+                || to.First.Expansion is { LeavesTenant: true })
+            .SelectMany(to => new ListScope(to.Second?.Tenant, to.First.Expansion, inside)
+                .OwnersOf(to.First.Mailboxes, to.First.Elsewhere))
+            .Where(owner => all.Contains(owner) && (inside is not { } own || owner != ListOwner.Of(own))).ToHashSet();
+        var listing = inside is null && client.Score is { Action: >= ListAction.Junk } score
             ? $"the client is listed by {score.BlockLists}" : null;
         if (present.Count == 0 && listing is null)
         {
@@ -78,7 +80,7 @@ internal sealed class JunkSorter(
         var summary = await MessageSummary.ReadAsync(message.Octets, cancellationToken);
         var (matches, claimed) = await MatchAsync(message, client, summary, present, cancellationToken);
         var judge = new Judge(matches, claimed, message.Findings, listing, summary);
-        var groups = recipients.Zip(domains).SelectMany(to => judge.Split(to.First, to.Second)).ToList();
+        var groups = recipients.Zip(domains).SelectMany(to => judge.Split(to.First, to.Second, inside)).ToList();
         if (groups.All(static group => group.Entry is { Allows: false }))
         {
             groups.ForEach(_ => metrics.SenderMatched("refused"));
@@ -122,7 +124,11 @@ internal sealed class JunkSorter(
         var sender = TraceHeaders.AddressOf(message.Envelope.From);
         ClaimedSender[] claimed = [new(sender), .. summary.Authors.Select(static author => new ClaimedSender(author))];
         var matches = await senders.MatchAsync(present, claimed, cancellationToken);
-        if (matches.HasAllowEntry)
+        if (message.Findings.Submitter is { } user)
+        {
+            Array.ForEach(claimed, one => one.IsVerified = Clearance.MayChangeTenant(user));
+        }
+        else if (matches.HasAllowEntry && message.IsFromStranger)
         {
             var report = message.Findings.Origin ?? await origin.CheckAsync(
                 new(client.Address, message.Envelope.Helo, sender, host.HostName), message.Octets, cancellationToken);
@@ -138,17 +144,25 @@ internal sealed class JunkSorter(
         SenderMatches matches, ClaimedSender[] senders, MessageFindings findings, string? listing,
         MessageSummary summary)
     {
-        /// <summary>Groups the copies of a recipient by the list entry that decides about them.</summary>
+        /// <summary>
+        /// Groups the copies of a recipient by the list entry that decides about them. A blocked copy for another
+        /// tenant has no domain, because the domain's tenant could release it from its quarantine.
+        /// </summary>
         public IEnumerable<(SmtpRecipient Recipient, DomainRecord? Domain, SenderEntry? Entry)> Split(
-            SmtpRecipient to, DomainRecord? domain)
+            SmtpRecipient to, DomainRecord? domain, TenantId? inside)
         {
-            SenderEntry? EntryOf(MailboxId? user) =>
-                RecipientChecks.IsPostmaster(to.Path) ? null : matches.Decide(domain?.Tenant, user, senders);
-            var mailboxes = to.Mailboxes.ToLookup(mailbox => EntryOf(mailbox));
-            var remote = to.Elsewhere.ToLookup(target => EntryOf(target.Owner));
+            var (scope, isOpen) =
+                (new ListScope(domain?.Tenant, to.Expansion, inside), RecipientChecks.IsPostmaster(to.Path));
+            var mailboxes = to.Mailboxes.ToLookup(
+                mailbox => KeyOf(isOpen ? null : scope.Decide(matches, mailbox, senders), scope.TenantOf(mailbox)));
+            var remote = to.Elsewhere.ToLookup(
+                target => KeyOf(isOpen ? null : scope.Decide(matches, target, senders), scope.TenantOf(target)));
             return mailboxes.Select(static group => group.Key).Union(remote.Select(static group => group.Key))
-                .Select(entry => (
-                    to with { Mailboxes = [.. mailboxes[entry]], Elsewhere = [.. remote[entry]] }, domain, entry));
+                .Select(key => (
+                    to with { Mailboxes = [.. mailboxes[key]], Elsewhere = [.. remote[key]] }, key.Domain, key.Entry));
+
+            (SenderEntry? Entry, DomainRecord? Domain) KeyOf(SenderEntry? entry, TenantId? tenant) =>
+                (entry, entry is { Allows: false } && tenant != domain?.Tenant ? null : domain);
         }
 
         public SortedCopies Sort(SmtpRecipient to, SenderEntry? entry, PolicyMetrics metrics)

@@ -20,6 +20,9 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
     private const int AuthorsMax = 10;
     private const int TextLengthMax = 300;
 
+    /// <summary>True for the content type of a DSN (RFC 3464 §2, RFC 6533 §4).</summary>
+    public bool IsDeliveryReport { get; private init; }
+
     /// <exception cref="StoreUnavailableException">The message cannot be read.</exception>
     public static async ValueTask<MessageSummary> ReadAsync(IOctets message, CancellationToken cancellationToken)
     {
@@ -54,6 +57,16 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
             else if (header.Is(i, "Subject"u8))
             {
                 summary = summary with { Subject = Text(value) };
+            }
+            else if (header.Is(i, "Content-Type"u8))
+            {
+                summary = summary with
+                {
+                    IsDeliveryReport = ContentType.TryParse(value.ToArray(), out var type)
+                        && type.IsMimeType("multipart", "report")
+                        && type.Parameters["report-type"]?.ToUpperInvariant()
+                            is "DELIVERY-STATUS" or "GLOBAL-DELIVERY-STATUS",
+                };
             }
             else if (header.Is(i, "X-Virus-Status"u8)
                 && Text(value).StartsWith("Infected", StringComparison.OrdinalIgnoreCase))

@@ -7,6 +7,7 @@ using MailCluster.Remote.Lists;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.Relay;
 using MailCluster.Remote.Smtp;
+using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
 
@@ -14,8 +15,10 @@ namespace MailCluster.Frontend.Edge.Policy;
 
 /// <summary>A recipient that the directory has accepted.</summary>
 /// <param name="IsStranger">The client is neither authenticated nor listed in RelayFrom.</param>
+/// <param name="Neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
 internal sealed record RecipientQuestion(
-    IncomingClient Client, string Helo, SmtpPath From, SmtpPath To, RecipientVerdict.Local Verdict, bool IsStranger);
+    IncomingClient Client, string Helo, SmtpPath From, SmtpPath To, RecipientVerdict.Local Verdict, bool IsStranger,
+    TenantId? Neighbour);
 
 /// <summary>
 /// Decides at RCPT, in this order: blocked senders, DNS lists, greylisting, and the recipient's relay host. The relay
@@ -40,7 +43,8 @@ internal sealed class RecipientChecks(
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<RecipientVerdict> CheckAsync(RecipientQuestion asked) =>
-        ((asked.IsStranger ? await CheckSenderAsync(asked) : null) ?? await CheckRelayAsync(asked)) is { } refusal
+        ((asked.IsStranger || asked.Neighbour is not null ? await CheckSenderAsync(asked) : null)
+            ?? await CheckRelayAsync(asked)) is { } refusal
             ? new RecipientVerdict.Refused(refusal) : asked.Verdict;
 
     private async ValueTask<SmtpReply?> CheckSenderAsync(RecipientQuestion asked)
@@ -53,7 +57,7 @@ internal sealed class RecipientChecks(
             return Blocked;
         }
 
-        if (!lists.IsOn && !greylist.IsOn)
+        if (!asked.IsStranger || (!lists.IsOn && !greylist.IsOn))
         {
             return null;
         }
@@ -91,11 +95,16 @@ internal sealed class RecipientChecks(
         var all = await owners.GetAsync();
         var tenant = asked.To.Domain is { } domain
             ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
-        var users = IncomingPolicy.UsersOf(asked.Verdict.Mailboxes, asked.Verdict.Elsewhere).ToList();
-        var sender = new ClaimedSender(address) { IsVerified = true };
+        var (to, sender) = (asked.Verdict, new ClaimedSender(address) { IsVerified = true });
+        var scope = new ListScope(tenant, to.Expansion, asked.Neighbour);
         var matches = await senders.MatchAsync(
-            [.. JunkSorter.OwnersOf(tenant, users).Where(all.Contains)], [sender], CancellationToken.None);
-        return [.. users.Select(user => matches.Decide(tenant, user, sender))];
+            [.. scope.OwnersOf(to.Mailboxes, to.Elsewhere).Where(all.Contains).Distinct()], [sender],
+            CancellationToken.None);
+        return
+        [
+            .. to.Mailboxes.Select(mailbox => scope.Decide(matches, mailbox, sender)),
+            .. to.Elsewhere.Select(target => scope.Decide(matches, target, sender)),
+        ];
     }
 
     private async ValueTask<bool> PassesSpfAsync(RecipientQuestion asked, string sender)

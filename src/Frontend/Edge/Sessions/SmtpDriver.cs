@@ -17,6 +17,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
 
@@ -49,6 +50,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     public int LineOctetsMax => session.LineOctetsMax;
 
     public bool IsBusy => session.InTransaction;
+
+    private bool IsFromHost => binding.MayRelay(turns.Connection.Remote.Address);
 
     public long Commands { get; private set; }
 
@@ -254,14 +257,26 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 await _sending.BeginAsync(session.User!).ConfigureAwait(false);
             }
 
-            var verdict = await ResolveAsync(asked.Path, asked.From, asked.DeclaredOctets).ConfigureAwait(false);
-            var isStranger = session.User is null && !binding.MayRelay(turns.Connection.Remote.Address);
-            if (verdict is RecipientVerdict.Local local
-                && await services.Policy.ConcernsAsync(asked.Path, local, isStranger).ConfigureAwait(false))
+            var party = Party();
+            var verdict = await ResolveAsync(asked.Path, asked.From, party, asked.DeclaredOctets).ConfigureAwait(false);
+            if (verdict is not RecipientVerdict.Local local)
+            {
+                return new SmtpAnswer.Recipient(verdict);
+            }
+
+            var isStranger = party is { Login: null, IsTrusted: false };
+            TenantId? neighbour = null;
+            if (party is { Login: { } user, IsTrusted: false } && await services.Recipients.Border
+                .IsCrossedAsync(user.Tenant, asked.Path, local.Expansion).ConfigureAwait(false))
+            {
+                (neighbour, _sending!.ChangesTenant) = (user.Tenant, true);
+            }
+
+            if (await services.Policy.ConcernsAsync(asked.Path, local, isStranger, neighbour).ConfigureAwait(false))
             {
                 _client ??= new(turns.Connection.Remote.Address);
                 verdict = await services.Policy.Recipients
-                    .CheckAsync(new(_client, session.Helo, asked.From, asked.Path, local, isStranger))
+                    .CheckAsync(new(_client, session.Helo, asked.From, asked.Path, local, isStranger, neighbour))
                     .ConfigureAwait(false);
             }
 
@@ -275,9 +290,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     }
 
     /// <param name="octets">The size of the message; 0 if it is not known yet.</param>
-    private async ValueTask<RecipientVerdict> ResolveAsync(SmtpPath path, SmtpPath from, long octets)
+    private async ValueTask<RecipientVerdict> ResolveAsync(
+        SmtpPath path, SmtpPath from, SendingParty party, long octets)
     {
-        var verdict = await services.Recipients.ResolveAsync(path, from, Party(), CancellationToken.None)
+        var verdict = await services.Recipients.ResolveAsync(path, from, party, CancellationToken.None)
             .ConfigureAwait(false);
         return verdict is RecipientVerdict.Local { Mailboxes.IsEmpty: false } local
             ? await services.Quotas.CheckAsync(local, octets, CancellationToken.None).ConfigureAwait(false) : verdict;
@@ -286,7 +302,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     /// <summary>A login on a gateway listener gives no permission to relay.</summary>
     private SendingParty Party() => new(
         binding.Session.Role == SmtpRole.Gateway ? null : session.User,
-        binding.MayRelay(turns.Connection.Remote.Address));
+        IsFromHost) { Login = session.User };
 
     private BodySpool NewBody(SmtpTransaction transaction, bool isDotStuffed)
     {
@@ -300,16 +316,33 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         });
 
         // Mail from other servers keeps its header, which their signatures cover.
-        var isFromStranger = IsFromStranger(transaction);
-        var forged = binding.AuthservId is { } name && isFromStranger ? new ForgedResults(name) : null;
-        _submission = forged is null && (binding.Session.Role != SmtpRole.Gateway || !isFromStranger) ? new() : null;
+        var isFromServer = IsFromStranger(transaction)
+            && (binding.AuthservId is not null || binding.Session.Role == SmtpRole.Gateway);
+        _submission = isFromServer ? null : new();
+        IHeaderFilter? forged = binding.ResultsName is { } name ? new ForgedResults(name) : null;
         return new BodySpool(
             staging, trace.WrittenSpan, transaction, isDotStuffed, new HeaderScanner(services.NodeNames),
-            filter: (IHeaderFilter?)forged ?? _submission);
+            filter: forged is null || _submission is null ? forged ?? _submission
+                : new ChainedFilter(_submission, forged));
     }
 
-    private bool IsFromStranger(SmtpTransaction transaction) =>
-        transaction.User is null && !binding.MayRelay(turns.Connection.Remote.Address);
+    private bool IsFromStranger(SmtpTransaction transaction) => transaction.User is null && !IsFromHost;
+
+    /// <summary>
+    /// Returns whether the user's sender addresses must be checked. They need not be if the message can only end in
+    /// mailboxes of the same tenant, which saves parsing its header.
+    /// </summary>
+    private bool MayLeaveTenant(SmtpTransaction transaction)
+    {
+        var mayLeave = _sending!.ChangesTenant || !binding.Inspectors.IsEmpty;
+        _sending.ChangesTenant = false;
+        foreach (var to in transaction.Recipients)
+        {
+            mayLeave |= !to.Elsewhere.IsEmpty || services.Acceptor.Filters?.MayFilter(to.Mailboxes) == true;
+        }
+
+        return mayLeave;
+    }
 
     private void Received() => Answer(new SmtpAnswer.BodyReceived(_body!.Summary));
 
@@ -319,8 +352,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _body = null;
         body.CompleteHeader(_submission is null ? [] : MissingFields(body, _submission.Resent, transaction));
         _submission = null;
-        var inspectors = AuthorInspector.AppliesTo(Party(), transaction)
-            ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients, _sending)) : binding.Inspectors;
+        var inspectors = transaction.User is not null && MayLeaveTenant(transaction)
+            ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients, _sending!)) : binding.Inspectors;
+        inspectors = ReturnInspector.AppliesTo(transaction)
+            ? inspectors.Add(new ReturnInspector(services.Recipients)) : inspectors;
         _invitation = body.Headers.HasCalendarPart && services.AppliesInvitations ? new(services.Recipients) : null;
         inspectors = _invitation is null || transaction.User is null ? inspectors : inspectors.Add(_invitation);
         if (_client is not null)
@@ -331,7 +366,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
         if (inspectors.IsEmpty)
         {
-            Commit(body, transaction);
+            Commit(body, transaction, ArrivalOrigin.Of(transaction, IsFromHost));
             return;
         }
 
@@ -339,22 +374,24 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             turns.Connection.Remote, session.Tls, transaction, QueueId(body.Body), body.Octets(services.Bodies))
         {
             NewBody = new RewrittenBody(body, transaction.OctetsMax),
-            ResolveAsync = path => ResolveAsync(path, transaction.From, body.StoredOctets),
+            ResolveAsync = path =>
+                ResolveAsync(path, transaction.From, Party() with { IsFilter = true }, body.StoredOctets),
             Mechanism = session.Mechanism,
             Invitation = _invitation,
             FindClientNameAsync = () => _clientName ??= services.ClientNames.FindAsync(turns.Connection.Remote.Address),
             IsFromStranger = IsFromStranger(transaction),
+            IsFromHost = IsFromHost,
         };
         turns.AskForCommit(
             _ => InspectorChain.InspectAsync(inspectors, services, body, arrived),
-            outcome => Inspected(body, outcome, arrived.Findings.Sorted));
+            outcome => Inspected(body, outcome, arrived));
     }
 
-    private void Inspected(BodySpool body, InspectionOutcome outcome, JunkSorting? sorted)
+    private void Inspected(BodySpool body, InspectionOutcome outcome, ArrivedMessage arrived)
     {
         if (outcome.Envelope is { } envelope)
         {
-            Commit(body, envelope, sorted);
+            Commit(body, envelope, ArrivalOrigin.Of(arrived, envelope.From), arrived.Findings.Sorted);
             return;
         }
 
@@ -372,7 +409,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         Answer(new SmtpAnswer.Accepted(outcome.Verdict, QueueId(body.Body)) { Refusal = outcome.Refusal });
     }
 
-    private void Commit(BodySpool body, SmtpTransaction transaction, JunkSorting? sorted = null)
+    private void Commit(BodySpool body, SmtpTransaction transaction, MailOrigin origin, JunkSorting? sorted = null)
     {
         var whole = services.Time.GetTimestamp();
         var checks = binding.AuthservId is not null && IsFromStranger(transaction) ? MessageTraits.SenderChecked : 0;
@@ -383,6 +420,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         {
             Span = _span?.Context ?? default,
             Note = _sending?.Note,
+            Origin = origin,
         };
         _span?.AddEvent(new("received"));
         turns.AskForCommit(FinishAsync, verdict =>

@@ -13,6 +13,9 @@ internal sealed class SubmissionPolicy(SendingPolicy policy)
     /// <summary>The first sender or author address that needed a send-as grant, or null.</summary>
     public string? SentAs { get; set; }
 
+    /// <summary>True if a recipient since the last message is in another tenant, or leads to one.</summary>
+    public bool ChangesTenant { get; set; }
+
     /// <summary>The text for the trace, or null if there is nothing to say.</summary>
     public string? Note => (SentAs, HidesClient) switch
     {

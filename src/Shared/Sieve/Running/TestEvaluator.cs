@@ -109,9 +109,11 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
     private List<string> Envelope(SieveNode test)
     {
         var values = new List<string>();
-        foreach (var name in Strings(test, 0).Select(SieveArguments.EnvelopePart).Where(static one => one != "auth"))
+        string[] recipients = Input.AliasTarget is { } tagged ? [Input.To, tagged] : [Input.To];
+        foreach (var text in Strings(test, 0).Select(SieveArguments.EnvelopePart).Where(static one => one != "auth")
+            .SelectMany(name => name == "from" ? [Input.From] : recipients))
         {
-            var address = ToParse(RawText.From(name == "from" ? Input.From : Input.To));
+            var address = ToParse(RawText.From(text));
             var at = address.LastIndexOf('@');
             var local = at < 0 ? address : address[..at];
             local = local is ['"', .., '"'] ? FieldText.Unescape(local.AsSpan(1..^1)) : local;

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace MailCluster.Shared.Smtp.Client;
 
-/// <summary>Writes the MAIL, RCPT and BDAT commands with the parameters that the remote server supports.</summary>
+/// <summary>
+/// Writes the MAIL, RCPT and BDAT commands with the parameters that the remote server supports. Each address is parsed
+/// and written again, because the queue may hold one that an earlier version has stored without its quotes.
+/// </summary>
 internal static class ClientCommands
 {
     /// <summary>The maximum length of a MAIL command, excluding the sender address and the envelope id.</summary>
@@ -21,7 +24,7 @@ internal static class ClientCommands
         var room = FixedOctetsMax + ((envelope.Sender.Length + (envelope.EnvelopeId?.Length ?? 0)) * EncodedOctetsMax);
         var line = new Line(output.GetSpan(room));
         line.Add("MAIL FROM:<"u8);
-        line.Add(envelope.Sender);
+        line.Add(SmtpAddress.Normalize(envelope.Sender));
         line.Add(">"u8);
         if (host.Offers(HostExtensions.Size))
         {
@@ -70,7 +73,7 @@ internal static class ClientCommands
         var line = new Line(output.GetSpan(
             FixedOctetsMax + ((recipient.Address.Length + (original?.Length ?? 0)) * EncodedOctetsMax)));
         line.Add("RCPT TO:<"u8);
-        line.Add(recipient.Address);
+        line.Add(SmtpAddress.Normalize(recipient.Address));
         line.Add(">"u8);
         if (host.Offers(HostExtensions.Dsn))
         {

@@ -1,0 +1,106 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Actors.Outbound.Reports;
+
+/// <summary>Puts a copy for a remote recipient into its tenant's quarantine.</summary>
+internal interface IRemoteQuarantine
+{
+    /// <summary>Writes the entry, which is shown once the returned row is committed.</summary>
+    /// <returns>Null if the domain's tenant has no quarantine, or that is full.</returns>
+    ValueTask<SpoolRow?> PrepareAsync(SpoolRow row, DomainRecord domain, string reason);
+}
+
+/// <summary>
+/// Keeps incoming mail that was to be passed on, and can be neither delivered nor bounced (invariant I13). It is kept
+/// as junk, which is never forwarded, redirected or answered.
+/// </summary>
+/// <param name="quarantine">Is called for the first such copy, because the quarantine depends on the spool.</param>
+internal sealed class UnbouncedMail(
+    AccountDirectory directory, MailboxOwners owners, ISpoolStore spool, Func<IRemoteQuarantine> quarantine,
+    MailTrace trace, TimeProvider time)
+{
+    /// <summary>The last error of a copy that is kept in the queue.</summary>
+    public const string Held = $"held: {Reason}";
+
+    private const string Reason = "it could be neither delivered nor bounced";
+
+    /// <summary>Returns the rows that keep the copies, to be committed with the removal of the failed ones.</summary>
+    /// <param name="bounce">The bounce that was written for the copies.</param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, ReportMail bounce)
+    {
+        List<SpoolRow> kept = [];
+        foreach (var copy in failed.Where(copy => MustBeKept(copy, bounce)))
+        {
+            var (row, route) = (copy.Row, copy.Row.Remote!.Clearance!.Route);
+            if (route.User != default && kept.Exists(other => other.Mailbox == route.User.Mailbox))
+            {
+                continue;
+            }
+
+            var junk = row with
+            {
+                Id = spool.NextId(), Queued = time.GetUtcNow(), Attempts = 0, Traits = row.Traits | MessageTraits.Junk,
+            };
+            var user = route.User == default ? null : await owners.FindAsync(route.User.Mailbox);
+            kept.Add(user is null ? await HoldAsync(junk) : ForMailbox(junk, user));
+        }
+
+        return kept;
+    }
+
+    public void Committed(List<SpoolRow> kept)
+    {
+        foreach (var row in kept)
+        {
+            SpoolSender.Trace(trace, row, TraceKind.Waiting, row.Remote switch
+            {
+                null => $"kept in the mailbox: {Reason}",
+                { IsQuarantined: true } => $"quarantined: {Reason}",
+                _ => row.LastError!,
+            });
+        }
+    }
+
+    private static bool MustBeKept(ReportedCopy copy, ReportMail bounce)
+    {
+        // A sender who has asked for no bounce (NOTIFY=NEVER) has accepted that the message may be lost.
+        if (copy.Row.Remote!.Clearance?.Route is not { Kind: not (RouteKind.Direct or RouteKind.Return) } route
+            || route.HasCopy || !copy.Wishes.WantsFailure)
+        {
+            return false;
+        }
+
+        // The limit or suspension that has stopped the copy until it expired will stop a remote bounce too.
+        var isStopped = copy.Reply.Code == 0
+            && copy.Reply.Text is ForwardingBudgets.Reached or SenderStatusCheck.SuspendedText;
+        return bounce.Rows.IsEmpty || (isStopped && bounce.Rows.All(static row => row.Remote is not null));
+    }
+
+    private static SpoolRow ForMailbox(SpoolRow row, AccountRecord user) => row with
+    {
+        Mailbox = user.Id.Mailbox,
+        Envelope = row.Envelope with { Recipient = row.Remote!.ForwardedBy ?? user.Address, Others = null },
+        Traits = row.Traits & ~MessageTraits.LoopChecked,
+        NextAttempt = DateTimeOffset.UnixEpoch,
+        LastError = null,
+        Remote = null,
+    };
+
+    private async ValueTask<SpoolRow> HoldAsync(SpoolRow row)
+    {
+        var remote = row.Remote!;
+        var marks = (remote.Marks & (SpoolMarks.RequiresTls | SpoolMarks.Relayed)) | SpoolMarks.HeldByOperator;
+        var held = row with { NextAttempt = null, LastError = Held, Remote = remote with { Marks = marks } };
+        var address = remote.ForwardedBy ?? row.Envelope.Recipient;
+        var domain = await directory.FindHostedAsync(address[(address.LastIndexOf('@') + 1)..], CancellationToken.None);
+        return (domain is null ? null : await quarantine().PrepareAsync(held, domain, Reason)) ?? held;
+    }
+}

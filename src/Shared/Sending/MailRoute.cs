@@ -1,0 +1,33 @@
+namespace MailCluster.Shared.Sending;
+
+/// <summary>How a message came to have a remote recipient. The numbers are stored.</summary>
+internal enum RouteKind
+{
+    /// <summary>The origin named the recipient.</summary>
+    Direct = 0,
+
+    /// <summary>An alias, a user's forwarding or a Sieve redirect leads to the recipient.</summary>
+    Forward = 1,
+
+    /// <summary>The origin named an address of a hosted domain, whose mailbox is on a relay host.</summary>
+    RelayHost = 2,
+
+    /// <summary>Like <see cref="Forward"/>, to a mailbox on a relay host.</summary>
+    ForwardToRelayHost = 3,
+
+    /// <summary>The origin named an SRS address, which stands for the recipient.</summary>
+    Return = 4,
+
+    /// <summary>Like <see cref="Forward"/>, by the Sieve script of the tenant or the host.</summary>
+    TenantRedirect = 5,
+}
+
+/// <summary>The way from the address that the origin named to one remote recipient.</summary>
+/// <param name="Tenant">The last tenant that forwarded the copy, or 0 if it was not forwarded.</param>
+/// <param name="User">The last user of that tenant who forwarded it, or 0 if only aliases did.</param>
+/// <param name="HasCopy">True if that user's mailbox gets the message too.</param>
+internal readonly record struct MailRoute(
+    RouteKind Kind, TenantId Tenant = default, AccountId User = default, bool HasCopy = false)
+{
+    public bool IsForward => Kind is RouteKind.Forward or RouteKind.ForwardToRelayHost or RouteKind.TenantRedirect;
+}

@@ -1,0 +1,51 @@
+using System.Globalization;
+using MailCluster.Shared.Sending;
+
+namespace MailCluster.Storage;
+
+/// <summary>
+/// Converts the origin and the route of a spool row to and from their stored form, which is a list of numbers. A later
+/// version may append more. A row with a value that this version does not know is treated like one without an origin.
+/// </summary>
+internal static class OriginText
+{
+    public static string? Write(MailOrigin? origin) => origin is null ? null : string.Create(
+        CultureInfo.InvariantCulture,
+        $"{(int)origin.Kind} {origin.Tenant.Value} {origin.User.Value} {(int)origin.Sender} {(int)origin.Author}");
+
+    public static string? Write(Clearance? clearance) => clearance is not { Route: var route } ? null : string.Create(
+        CultureInfo.InvariantCulture,
+        $"{(int)route.Kind} {route.Tenant.Value} {route.User.Value} {(route.HasCopy ? 1 : 0)}");
+
+    public static MailOrigin? ReadOrigin(string? text)
+    {
+        Span<long> numbers = stackalloc long[5];
+        return TryRead(text, numbers) && Enum.IsDefined((OriginKind)numbers[0])
+            ? new(
+                (OriginKind)numbers[0], new(numbers[1]), new(numbers[2]), (AddressProof)numbers[3],
+                (AddressProof)numbers[4])
+            : null;
+    }
+
+    public static MailRoute? ReadRoute(string? text)
+    {
+        Span<long> numbers = stackalloc long[4];
+        return TryRead(text, numbers)
+            ? new MailRoute((RouteKind)numbers[0], new(numbers[1]), new(numbers[2]), numbers[3] != 0) : null;
+    }
+
+    private static bool TryRead(ReadOnlySpan<char> text, Span<long> numbers)
+    {
+        var count = 0;
+        foreach (var part in text.Split(' '))
+        {
+            if (count < numbers.Length
+                && !long.TryParse(text[part], CultureInfo.InvariantCulture, out numbers[count++]))
+            {
+                return false;
+            }
+        }
+
+        return count == numbers.Length;
+    }
+}
