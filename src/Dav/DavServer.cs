@@ -30,7 +30,7 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
     {
         ["OPTIONS"] = static request => new(request.Done(StatusCodes.Status200OK)),
         ["GET"] = Existing(ItemMethods.GetAsync, withData: true),
-        ["HEAD"] = Existing(ItemMethods.GetAsync),
+        ["HEAD"] = Existing(ItemMethods.GetAsync, withData: true),
         ["PUT"] = ItemMethods.PutAsync,
         ["DELETE"] = Existing(ItemMethods.DeleteAsync),
         ["POST"] = Existing(OutboxPost.RunAsync),

@@ -32,6 +32,7 @@ public sealed class CardVersionTests
         "PHOTO;VALUE=uri;TYPE=PNG:https://example.com/a")]
     [InlineData("4.0", "NOTE:a;b\\nc|TZ:Europe/Berlin", "NOTE:a\\;b\\nc|TZ;VALUE=text:Europe/Berlin")]
     [InlineData("3.0", "BDAY;value=date:1604-06-26|REV:2019-06-26T05:58:35Z", "BDAY:--0626|REV:20190626T055835Z")]
+    [InlineData("4.0", "NOTE:a\\Nb|PHOTO;ENCODING=b;TYPE=PNG:iVBO", "NOTE:a\\nb|PHOTO;ENCODING=b;TYPE=PNG:iVBO")]
     [InlineData("3.0", "PHOTO;BASE64:iVBOR AA==", "PHOTO:data:image/png;base64,iVBORAA==")]
     [InlineData("3.0", "NOTE;CHARSET=ISO-8859-1;ENCODING=QUOTED-PRINTABLE:M=FCller", "NOTE:Müller")]
     public void A_form_that_only_one_version_has_is_converted(string version, string lines, string converted)

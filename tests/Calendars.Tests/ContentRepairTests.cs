@@ -34,6 +34,26 @@ public sealed class ContentRepairTests
     }
 
     [Theory]
+    [InlineData("BEGIN:VCALENDAR|METHOD:REQUEST|{new}|END:VCALENDAR", true)]
+    [InlineData("BEGIN:VCALENDAR|METHOD:CANCEL|{new}|END:VCALENDAR", false)]
+    [InlineData("{new}", true)]
+    [InlineData("BEGIN:VCALENDAR|{old}|{new}|END:VCALENDAR", true)]
+    [InlineData("BEGIN:VCALENDAR|{new}|END:VCALENDAR|BEGIN:VCALENDAR|{old}|END:VCALENDAR", true)]
+    [InlineData($"BEGIN:VCALENDAR|BEGIN:VEVENT|{Start}|SUMMARY:New|END:VEVENT|END:VCALENDAR", true)]
+    public void An_item_that_an_import_stores_can_be_stored_by_a_client(string text, bool isStored)
+    {
+        var data = Bytes(text.Replace("{old}", Event($"{Start}|SUMMARY:Old"), StringComparison.Ordinal)
+            .Replace("{new}", Event($"{Start}|SUMMARY:New|SEQUENCE:1"), StringComparison.Ordinal));
+
+        var imported = ImportFile.Open(data, CollectionKind.Calendar, null, 0).Single().Items.Last();
+
+        Assert.Equal(isStored, imported.Problem is null);
+        Assert.Equal(isStored, CalendarObject.TryParse(ContentRepair.Calendar(data, null), out var calendar, out _));
+        Assert.Equal(
+            (imported.Index?.Uid, isStored ? "New" : null), (calendar?.Uid, calendar?.Master!.Text("SUMMARY")));
+    }
+
+    [Theory]
     [InlineData(Start + "|just text")]
     [InlineData(Start + "|BEGIN:VALARM")]
     [InlineData(Start + "|END:VEVENT")]

@@ -74,6 +74,41 @@ public sealed class MeetingOrderTests : MeetingCalendars
     }
 
     [Fact]
+    public void A_cancellation_with_the_same_number_and_stamp_also_applies_to_a_late_invitation()
+    {
+        Stored.Remove(First);
+
+        Receive(First, Host, "CANCEL", $"{Both}|STATUS:CANCELLED");
+        Receive(First, Host, "REQUEST", $"{Weekly}|{Both}");
+
+        Assert.True(Of(First).Master!.IsCancelled);
+    }
+
+    [Fact]
+    public void A_cancellation_that_arrives_again_does_not_cancel_the_revived_meeting()
+    {
+        var cancel = Save(Host, null);
+        Send(cancel);
+        Assert.Equal(SchedulingResult.Applied, Receive(First, Host, "REQUEST", $"{Weekly}|{Both}|SEQUENCE:0"));
+
+        Assert.Contains("CANCEL first Outdated", Send(cancel));
+        Assert.False(Of(First).Master!.IsCancelled);
+    }
+
+    [Theory]
+    [InlineData("DESCRIPTION:Agenda", 3)]
+    [InlineData("ATTENDEE:mailto:third@example.org", 3)]
+    [InlineData("X-MOZ-RECEIVED-SEQUENCE:3", 3)]
+    [InlineData("CATEGORIES:Mine", 0)]
+    public void The_reply_to_an_update_that_is_applied_by_hand_has_its_number(string lines, int sequence)
+    {
+        var attendees = $"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{First}|ATTENDEE:mailto:{Second}";
+        var update = $"DTSTAMP:20260102T000000Z|SEQUENCE:3|{Weekly}|SUMMARY:Plan|{Organizer}|{attendees}|{lines}";
+
+        Assert.Equal(sequence, Assert.Single(Save(First, Parse(CustomZone, Event(update)))).Sequence);
+    }
+
+    [Fact]
     public void Only_the_organizer_can_cancel_in_advance_and_the_notes_are_bounded()
     {
         Stored.Remove(First);

@@ -98,7 +98,8 @@ internal static partial class CardVersions
                 line.Name = line.Name == "KIND" ? AppleKind : AppleMember;
                 break;
             case "FN" or "NOTE" or "TITLE" or "ROLE":
-                line.Value = CardFileItems.Escape(line.Value, ",;");
+                line.Value = CardFileItems.Escape(string.Join(@"\\", line.Value.Split(@"\\")
+                    .Select(part => part.Replace(@"\N", @"\n", StringComparison.Ordinal))), ",;");
                 break;
             case "TEL" when line.Value.StartsWith("tel:", StringComparison.OrdinalIgnoreCase):
                 line.Remove("VALUE");
@@ -126,8 +127,11 @@ internal static partial class CardVersions
                 var data = DataUri().Match(line.Value);
                 var type = line.Remove("MEDIATYPE") ?? data.Groups[1].Value;
                 line.Types.AddRange(type.Split('/').Skip(1).Select(subtype => subtype.ToUpperInvariant()));
-                line.Set("VALUE", data.Success ? null : "uri");
-                line.Set("ENCODING", data.Success ? "b" : line.Remove("ENCODING"));
+
+                // Some clients write the inline form of 3.0 into a card of 4.0.
+                var isInline = data.Success || line.Has("ENCODING", "b") || line.Has("ENCODING", "BASE64");
+                line.Set("VALUE", isInline ? null : "uri");
+                line.Set("ENCODING", isInline ? "b" : line.Remove("ENCODING"));
                 line.Value = line.Value[data.Length..];
                 break;
         }

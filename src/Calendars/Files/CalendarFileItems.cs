@@ -45,6 +45,13 @@ internal sealed class CalendarFileItems(FileSections file, LineCleaner cleaner)
         }
     }
 
+    public static int SequenceOf(Component component) =>
+        int.TryParse(component.Text("SEQUENCE"), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    /// <summary>Whether the components of a calendar with this METHOD are entries that can be stored.</summary>
+    public static bool HasEntries(Component calendar) =>
+        calendar.Text("METHOD")?.Trim().ToUpperInvariant() is not ("REPLY" or "CANCEL" or "REFRESH" or "COUNTER");
+
     private static string UidOf(Component component) =>
         component.Line("UID")?.Value is { } uid && !string.IsNullOrWhiteSpace(uid)
             ? uid
@@ -55,14 +62,10 @@ internal sealed class CalendarFileItems(FileSections file, LineCleaner cleaner)
             component.Text("SUMMARY") is { Length: > 0 } title ? title : $"A {section.Name} without a title"),
         section.Line);
 
-    private static int SequenceOf(Component component) =>
-        int.TryParse(component.Text("SEQUENCE"), CultureInfo.InvariantCulture, out var number) ? number : 0;
-
     private string? Unsupported(FileSection section, Component component) =>
         !CalendarObject.IsItem(component) ? "Only events, tasks and journal entries can be imported."
-        : HeaderOf(section).Text("METHOD")?.Trim().ToUpperInvariant() is "REPLY" or "CANCEL" or "REFRESH" or "COUNTER"
-            ? "It is a reply or a cancellation, not a calendar entry."
-            : null;
+        : HasEntries(HeaderOf(section)) ? null
+        : "It is a reply or a cancellation, not a calendar entry.";
 
     private Component HeaderOf(FileSection section) => (_lastHeader = _lastHeader.Calendar == section.Calendar
         ? _lastHeader

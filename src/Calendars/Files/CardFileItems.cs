@@ -41,15 +41,17 @@ internal static class CardFileItems
         }
     }
 
-    /// <summary>Returns a clean card as version 3.0 or 4.0. A 2.1 gets a UID, which that version rarely has.</summary>
-    public static Component Storable(Component clean)
+    /// <summary>Returns a clean card as version 3.0 or 4.0, with the required properties.</summary>
+    /// <param name="storedUid">The UID of the card that is replaced. A card without a UID gets it.</param>
+    public static Component Storable(Component clean, string? storedUid)
     {
         var card = Upgrade(clean);
-        if (clean.Has("VERSION", "2.1"))
+        if (storedUid is not null && string.IsNullOrWhiteSpace(card.Text("UID")))
         {
-            Complete(card, NameOf(card), LineCleaner.Digest(card));
+            card.Set(ContentLine.CreateText("UID", storedUid));
         }
 
+        Complete(card, NameOf(card), LineCleaner.Digest(card));
         return card;
     }
 

@@ -33,7 +33,8 @@ internal sealed class AttendeeChange(IReadOnlySet<string> own, DateTime now)
             var stored = before?.Find(id);
             var forced = Deleted is not null || item.Line("ORGANIZER")?.HasParameter(ForceSend, "REPLY") == true;
             var isUpdate = stored is not null && IsNewer(item, stored)
-                && (Differs(after, item, before!, stored) || item.IsCancelled != stored.IsCancelled);
+                && (Differs(after, item, before!, stored) || item.IsCancelled != stored.IsCancelled
+                    || IsRevision(after, item, before!, stored));
             var asksAgain = isUpdate && (item.Sequence > stored!.Sequence || Moves(after, item, before!, stored!));
             KeepServerData(item, stored, keepsAnswers && !isUpdate, isUpdate || (stored is null && !isOver));
             if (isUpdate)
@@ -89,6 +90,17 @@ internal sealed class AttendeeChange(IReadOnlySet<string> own, DateTime now)
     private static bool Differs(Meeting after, Component item, Meeting before, Component stored) =>
         Moves(after, item, before, stored) || !MeetingProperties.AreSame("SUMMARY", item, stored)
         || !MeetingProperties.AreSame("LOCATION", item, stored);
+
+    /// <summary>
+    /// Whether a higher SEQUENCE comes from a message that leaves the time, title and location as they were. The reply
+    /// must have that number. A client that raises it by itself usually edits the copy with our parameters.
+    /// </summary>
+    private static bool IsRevision(Meeting after, Component item, Meeting before, Component stored) =>
+        item.Sequence > stored.Sequence && MessageStamp(item) > stored.Line("ORGANIZER")?.VersionStamp
+        && (item.Text("X-MOZ-RECEIVED-SEQUENCE") == item.Text("SEQUENCE")
+            || !MeetingProperties.AreSame("DESCRIPTION", item, stored)
+            || !item.AttendeesByAddress().Keys.ToHashSet().SetEquals(stored.AttendeesByAddress().Keys)
+            || after.CompareDates(item, before, stored) != DateChange.None);
 
     /// <summary>The attendee may bring back the instances that they have deleted.</summary>
     private static bool Moves(Meeting after, Component item, Meeting before, Component stored) =>

@@ -256,7 +256,7 @@ internal sealed class IncomingChange(
             if ((meeting.Find(id) ?? (id == Meeting.MasterId ? meeting.Items.Values.First() : null))
                 is { IsCancelled: false } known
                 && (cancellation.Stamp ?? DateTime.MaxValue, known.Line("ORGANIZER")?.VersionStamp) is var (stamp, sent)
-                && (stamp > sent || (stamp == sent && cancellation.Sequence > known.Sequence)))
+                && (stamp > sent || (stamp == sent && (stored is null || cancellation.Sequence > known.Sequence))))
             {
                 isCancelled |= Cancel(meeting, cancellation).Changed is not null;
             }
@@ -348,13 +348,23 @@ internal sealed class IncomingChange(
             item.Key, WrittenId(item.Value), item.Value.Sequence, item.Value.Stamp,
             item.Value.Line("RECURRENCE-ID")?.HasParameter("RANGE", "THISANDFUTURE") ?? true)).ToList();
         var outcome = _unknown;
-        foreach (var result in stored is null ? [] : cancellations.Select(each => Cancel(stored, each)))
+        foreach (var result in stored is null ? [] : cancellations.Select(each =>
+            IsRepeated(stored, each) ? _outdated : Cancel(stored, each)))
         {
             outcome = result.Changed is not null || outcome == _unknown ? result : outcome;
         }
 
         return outcome with { Cancellations = cancellations };
     }
+
+    /// <summary>
+    /// Whether this cancellation has arrived before, and a later invitation has revived the meeting. That invitation
+    /// may have a lower SEQUENCE.
+    /// </summary>
+    private bool IsRepeated(Meeting meeting, Cancellation cancellation) =>
+        Cancelled.Any(known => known.Id == cancellation.Id && known.Stamp >= cancellation.Stamp)
+        && meeting.Find(IdIn(meeting, cancellation.Id, cancellation.Written))?.Line("ORGANIZER")?.VersionStamp
+            > cancellation.Stamp;
 
     /// <summary>Only the sender's own ATTENDEE line is read, and only its answer is taken.</summary>
     private IncomingOutcome Reply(Meeting meeting)

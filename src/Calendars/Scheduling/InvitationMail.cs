@@ -82,7 +82,7 @@ internal static class InvitationMail
         using var content = new MemoryStream();
         part.Content!.DecodeTo(content);
         var data = content.ToArray();
-        return ContentRepair.Calendar(data, part.ContentType.Charset) ?? data;
+        return ContentRepair.Message(data, part.ContentType.Charset) ?? data;
     }
 
     private static string OneLine(string text) =>

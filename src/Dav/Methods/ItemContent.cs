@@ -14,12 +14,13 @@ internal readonly record struct ItemContent(ItemIndex? Index, CalendarObject? Ca
     public byte[]? Repaired { get; init; }
 
     /// <param name="charset">The charset parameter of the Content-Type, if any.</param>
-    public static ItemContent ReadOrRepair(Resource parent, byte[] data, string? charset)
+    /// <param name="storedUid">The UID of the item that is replaced, if there is one.</param>
+    public static ItemContent ReadOrRepair(Resource parent, byte[] data, string? charset, string? storedUid)
     {
         var content = Read(parent, data);
         var repaired = content.Error is null ? null
-            : parent.Kind == ResourceKinds.Book ? ContentRepair.Card(data, charset)
-            : ContentRepair.Calendar(data, charset);
+            : parent.Kind == ResourceKinds.Book ? ContentRepair.Card(data, charset, storedUid)
+            : ContentRepair.Calendar(data, charset, storedUid);
         return repaired is null ? content : Read(parent, repaired) with { Repaired = repaired };
     }
 

@@ -33,7 +33,7 @@ internal static class ItemMethods
         response.ContentLength = data?.Length ?? item.Octets;
         response.Headers.LastModified = item.Modified.ToString("R", CultureInfo.InvariantCulture);
         AddScheduleTag(response, item.ScheduleTag);
-        await response.Body.WriteAsync(data, request.Aborted);
+        await response.Body.WriteAsync(HttpMethods.IsHead(request.Http.Request.Method) ? null : data, request.Aborted);
         return null;
     }
 
@@ -60,7 +60,7 @@ internal static class ItemMethods
         }
 
         var charset = request.Http.Request.GetTypedHeaders().ContentType?.Charset.Value?.Trim('"');
-        var content = ItemContent.ReadOrRepair(parent!, data, charset);
+        var content = ItemContent.ReadOrRepair(parent!, data, charset, old?.Item?.Index.Uid);
         if (content.Error is not null)
         {
             return content.Error;

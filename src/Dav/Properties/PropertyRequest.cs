@@ -31,7 +31,9 @@ internal sealed class PropertyRequest
         _isAll = listed is null;
         var wanted = (listed ?? parent?.Child(Name.Dav("include")))?.Children ?? [];
         _names = [.. wanted.Select(static property => property.Name).Distinct()];
-        _data = wanted.FirstOrDefault(static property => IsData(property.Name)) is { } data ? new(data) : null;
+        _data = wanted.FirstOrDefault(static property => IsData(property.Name)) is { } data
+            ? new(data, request.Header("User-Agent"))
+            : null;
 
         // RFC 8144 §2.1 and Appendix A.
         _isMinimal = request.Header("Prefer")?.Contains("return=minimal", StringComparison.Ordinal) == true

@@ -18,7 +18,7 @@ internal sealed class DataRequest
     private readonly TimeRange? _recurrences;
     private readonly TimeRange? _busyTimes;
 
-    public DataRequest(Element request)
+    public DataRequest(Element request, string? userAgent)
     {
         var (type, version) = (request.Attribute("content-type"), request.Attribute("version"));
         if (request.Name == AddressData)
@@ -28,7 +28,7 @@ internal sealed class DataRequest
             _selection = new(request);
 
             // The attribute's default is 3.0 (RFC 6352 §10.4). Apple's Contacts relies on that.
-            _cardVersion = version ?? "3.0";
+            _cardVersion = version ?? (KeepsBothVersions(userAgent) ? null : "3.0");
             return;
         }
 
@@ -72,6 +72,14 @@ internal sealed class DataRequest
         Refold(root);
         return Decode(root.ToBytes());
     }
+
+    /// <summary>
+    /// These clients name no version, but write 4.0. After a conversion, Thunderbird would not show the anniversary
+    /// that its user has just entered, and vdirsyncer would copy the converted card over the original.
+    /// </summary>
+    private static bool KeepsBothVersions(string? userAgent) => userAgent is not null
+        && (userAgent.Contains("Thunderbird", StringComparison.Ordinal)
+            || userAgent.Contains("vdirsyncer", StringComparison.Ordinal));
 
     private static string Decode(ReadOnlySpan<byte> data) => Encoding.UTF8.GetString(data).TrimStart('\uFEFF');
 

@@ -27,6 +27,35 @@ public sealed class DavConversionTests(DavNode node)
                 ann.Book, "A:addressbook-multiget", $"<prop><A:address-data {version}/></prop><href>{path}</href>");
             Assert.Equal(text, report["address-data"]);
         }
+
+        var head = await ann.SendAsync("HEAD", path, "", "Accept: text/vcard; version=3.0");
+        Assert.Equal($"{three.Length}", head.Headers["Content-Length"]);
+        var synced = await ann.SendAsync(
+            "REPORT", ann.Book,
+            "<addressbook-multiget xmlns='urn:ietf:params:xml:ns:carddav' xmlns:D='DAV:'><D:prop><address-data/>"
+                + $"</D:prop><D:href>{path}</D:href></addressbook-multiget>",
+            "Content-Type: application/xml", "User-Agent: Mozilla/5.0 Gecko/20100101 Thunderbird/140.0");
+        Assert.Equal(four, synced["address-data"]);
+    }
+
+    [Theory]
+    [InlineData("a.vcf", "BEGIN:VCARD|VERSION:2.1|FN:NAME|END:VCARD")]
+    [InlineData("a.vcf", "BEGIN:VCARD|VERSION:3.0|FN:NAME|END:VCARD")]
+    [InlineData("a.ics", "BEGIN:VCALENDAR|METHOD:PUBLISH|BEGIN:VTODO|SUMMARY:NAME|END:VTODO|END:VCALENDAR")]
+    public async Task An_item_without_a_UID_can_be_stored_and_changed(string name, string lines)
+    {
+        using var ann = await node.NewUserAsync();
+        var path = (name == "a.vcf" ? ann.Book : ann.Calendar) + name;
+        var text = lines.Replace("|", "\r\n", StringComparison.Ordinal);
+
+        await ann.PutAsync(path, text);
+        var first = (await ann.SendAsync("GET", path)).Text;
+        await ann.PutAsync(path, text.Replace("NAME", "Kim", StringComparison.Ordinal));
+
+        Assert.Contains("\r\nUID:", first, StringComparison.Ordinal);
+        Assert.Equal(
+            first.Replace("NAME", "Kim", StringComparison.Ordinal).Split("\r\n").Order(StringComparer.Ordinal),
+            (await ann.SendAsync("GET", path)).Text.Split("\r\n").Order(StringComparer.Ordinal));
     }
 
     [Fact]

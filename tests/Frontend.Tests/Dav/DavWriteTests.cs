@@ -56,7 +56,7 @@ public sealed class DavWriteTests(DavNode node)
             (ann.Calendar, Event("a", "DTSTART:20300230T100000Z"), "403 valid-calendar-data"),
             (ann.Calendar, Event("a", Start + "RRULE:FREQ=SECONDLY"), "403 max-instances"),
             (ann.Calendar, Event("a", Start + crowd), "403 max-attendees-per-instance"),
-            (ann.Calendar, Event("a").Replace("VERSION", "METHOD:PUBLISH\r\nVERSION", StringComparison.Ordinal),
+            (ann.Calendar, Event("a").Replace("VERSION", "METHOD:CANCEL\r\nVERSION", StringComparison.Ordinal),
                 "403 valid-calendar-object-resource"),
             (ann.Calendar, Event("taken"), "403 no-uid-conflict"),
             (ann.Book, Card("taken"), "403 no-uid-conflict"),
