@@ -6,9 +6,9 @@ namespace MailCluster.Import;
 
 /// <summary>A Sieve script of another server.</summary>
 /// <param name="Read">
-/// Returns its text, or throws a <see cref="CommandException"/> that says why it is unusable.
+/// Returns its bytes, or throws a <see cref="CommandException"/> that says why they cannot be read.
 /// </param>
-internal sealed record SourceScript(string Name, bool IsActive, Func<string> Read);
+internal sealed record SourceScript(string Name, bool IsActive, Func<byte[]> Read);
 
 /// <summary>Finds Sieve scripts on disk.</summary>
 internal static class ScriptFiles

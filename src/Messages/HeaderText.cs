@@ -28,9 +28,11 @@ internal static class HeaderText
         RawValues(header, name).Select(static value => FieldText.Unfold(value.Span));
 
     /// <summary>Returns the header of an attached message as it was written.</summary>
-    public static byte[] Of(MimeKit.MimeMessage? message) => message is null ? []
-        : [.. message.Headers.Concat(message.Body?.Headers ?? []).SelectMany(
-            static field => (byte[])[.. field.RawField, (byte)':', .. field.RawValue])];
+    public static byte[] Of(MimeKit.MimeMessage? message) =>
+        message is null ? [] : OfFields(message.Headers.Concat(message.Body?.Headers ?? []));
+
+    public static byte[] OfFields(IEnumerable<MimeKit.Header> fields) =>
+        [.. fields.SelectMany(static field => (byte[])[.. field.RawField, (byte)':', .. field.RawValue])];
 
     /// <summary>Returns the raw value of each field with that name.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> RawValues(ReadOnlyMemory<byte> header, string name)

@@ -42,9 +42,9 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
         try
         {
             var tree = await MimeTree.ReadAsync(text).ConfigureAwait(false);
-            var parts = new Parts(tree, text);
-            await parts.AddAsync(tree.Message.Body).ConfigureAwait(false);
-            return new(raw, parts.Items);
+            var parts = new Parts(tree, text, DecoderFor(header));
+            var root = await parts.AddAsync(tree.Message.Body, null).ConfigureAwait(false);
+            return new(raw, parts.Items) { Root = root };
         }
         catch (FormatException)
         {
@@ -52,27 +52,30 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
         }
     }
 
-    /// <summary>Collects the strings of RFC 5173 §5.2.</summary>
-    private sealed class Parts(MimeTree tree, MessageText text)
+    /// <summary>Collects the strings of RFC 5173 §5.2, and the parts of RFC 5703 §3.</summary>
+    private sealed class Parts(MimeTree tree, MessageText text, Func<string, string> decode)
     {
         private int _textLeft = BytesMax;
         private int _otherLeft = BytesMax;
 
         public List<SieveBodyPart> Items { get; } = [];
 
-        public async ValueTask AddAsync(MimeEntity? entity)
+        /// <param name="header">Is called only if a script needs it. Null for the message itself.</param>
+        public async ValueTask<SievePart> AddAsync(MimeEntity? entity, Func<byte[]>? header)
         {
+            var fields = header is null ? null : new Lazy<SieveHeader>(() => SieveHeader.Parse(header(), decode));
             if (entity is null)
             {
-                return;
+                return new(fields, "", []);
             }
 
+            var (content, children) = ("", new List<SievePart>());
             var type = entity.ContentType.MimeType.ToLowerInvariant();
             if (tree.IsText(entity))
             {
                 var decoded = await tree.ReadTextAsync(entity, _textLeft).ConfigureAwait(false);
                 _textLeft -= (int)Math.Min(_textLeft, tree.OctetsOf(entity));
-                var content = RawText.From(decoded);
+                content = RawText.From(decoded);
                 var shown = type == "text/html" ? RawText.From(HtmlText.Of(decoded, withLinks: false)) : content;
                 Items.Add(new(type, content, shown));
             }
@@ -82,13 +85,14 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
                 Items.Add(new(type, RawText.From(multipart.Epilogue ?? ""), null));
                 foreach (var child in multipart)
                 {
-                    await AddAsync(child).ConfigureAwait(false);
+                    children.Add(await AddAsync(child, () => HeaderText.OfFields(child.Headers)).ConfigureAwait(false));
                 }
             }
             else if (entity is MimeKit.MessagePart attached)
             {
                 Items.Add(new(type, Encoding.Latin1.GetString(HeaderText.Of(attached.Message)), null));
-                await AddAsync(attached.Message?.Body).ConfigureAwait(false);
+                children.Add(await AddAsync(attached.Message?.Body, () => HeaderText.Of(attached.Message))
+                    .ConfigureAwait(false));
             }
             else if (tree.PlaceOf(entity) is { HeadersEndOffset: var start })
             {
@@ -99,6 +103,8 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
                     tree.HeaderOf(entity).Encoding ?? ContentEncoding.Default);
                 Items.Add(new(type, Encoding.Latin1.GetString(bytes), null));
             }
+
+            return new(fields, content, children);
         }
     }
 }

@@ -243,7 +243,7 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
 
     private string[] Recipients(int user) => [.. fixture.Friends, Node.User(user)];
 
-    /// <summary>Checks that the remote servers have the sender's own copy, without the fields of its delivery.</summary>
+    /// <summary>Checks that the remote servers have the sender's own copy, without its delivery fields.</summary>
     /// <returns>The sender's complete copy.</returns>
     private string AssertSame(int user, string content)
     {

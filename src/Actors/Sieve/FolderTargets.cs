@@ -37,15 +37,8 @@ internal sealed class FolderTargets(OpenFolders folders)
             flags.RemoveAll(static flag => flag[0] == '\\' || flag.Length > FolderBook.KeywordLengthMax));
 
     /// <summary>A new mailbox gets its special folders on first need, so they are listed as if they existed.</summary>
-    public async ValueTask<IReadOnlyList<SieveFolder>> ListAsync(MailboxId mailbox)
-    {
-        var existing = await ListStoredAsync(mailbox);
-        return
-        [
-            .. existing.Folders.Select(static row => new SieveFolder(row.Name, row.SpecialUse is { } use ? [use] : [])),
-            .. (existing.IsNew ? SpecialUses.All : []).Select(static use => new SieveFolder(use[1..], [use])),
-        ];
-    }
+    public async ValueTask<IReadOnlyList<SieveFolder>> ListAsync(MailboxId mailbox) =>
+        [.. Show(await ListStoredAsync(mailbox))];
 
     /// <summary>Returns the folder for a message that is kept: the junk folder for junk, and otherwise INBOX.</summary>
     public async ValueTask<FolderTarget> FindDefaultAsync(MailboxId mailbox, bool isJunk) =>
@@ -72,7 +65,7 @@ internal sealed class FolderTargets(OpenFolders folders)
         var isCreated = !Plan(existing, action).IsEmpty;
         if (isCreated && !mayCreate)
         {
-            return new(default, name) { IsMissing = true };
+            return new(default, NameOf(existing, action)) { IsMissing = true };
         }
 
         if (isCreated)
@@ -94,21 +87,19 @@ internal sealed class FolderTargets(OpenFolders folders)
         .Where(row => use.Equals(row.SpecialUse, StringComparison.OrdinalIgnoreCase)).MinBy(static row => row.Id.Value);
 
     private static FolderRow? Find(MailboxFolders existing, SieveAction.Store action) =>
-        FindByUse(existing, action.SpecialUse) ?? existing.Find(action.Folder) ?? FindDotted(existing, action.Folder);
+        FindByUse(existing, action.SpecialUse) ?? existing.Find(NameOf(existing, action));
 
-    /// <summary>Scripts from a server that separates levels with dots say "INBOX.Lists.a" for "Lists/a".</summary>
-    private static FolderRow? FindDotted(MailboxFolders existing, string name)
-    {
-        var slashed = FolderName.Normalize(name.Replace('.', FolderName.Separator));
-        return !name.Contains('.') ? null : existing.Find(slashed)
-            ?? (FolderName.IsBelow(slashed, FolderName.Inbox)
-                ? existing.Find(slashed[(FolderName.Inbox.Length + 1)..]) : null);
-    }
+    private static string NameOf(MailboxFolders existing, SieveAction.Store action) =>
+        SieveFolderNames.Resolve(action.Folder, Show(existing).Select(static folder => folder.Name));
+
+    private static IEnumerable<SieveFolder> Show(MailboxFolders existing) =>
+        existing.Folders.Select(static row => new SieveFolder(row.Name, row.SpecialUse is { } use ? [use] : []))
+            .Concat((existing.IsNew ? SpecialUses.All : []).Select(static use => new SieveFolder(use[1..], [use])));
 
     /// <summary>Returns the next step towards the folder. It is empty if the folder exists or is not created.</summary>
     private static FolderPlan Plan(MailboxFolders existing, SieveAction.Store action)
     {
-        var name = FolderName.Normalize(action.Folder);
+        var name = NameOf(existing, action);
         var use = SpecialUses.All.FirstOrDefault(
             known => known.Equals(action.SpecialUse, StringComparison.OrdinalIgnoreCase));
         var creates = action.Creates && FolderName.IsValid(name);

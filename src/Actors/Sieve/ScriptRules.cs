@@ -20,6 +20,9 @@ internal static class ScriptRules
     public static readonly SieveOutcome Active =
         new(SieveStatus.Active, "The active script cannot be removed. Deactivate it first.");
 
+    public static readonly SieveOutcome Replaced =
+        new(SieveStatus.Active, "An unchecked script cannot replace the active one.");
+
     /// <summary>"." and ".." could not be named in a URL.</summary>
     public static SieveOutcome? CheckName(string name) => SieveScript.IsName(name) && name is not ("." or "..") ? null
         : new(
@@ -42,17 +45,15 @@ internal static class ScriptRules
             SieveStatus.OverQuota, Invariant($"All scripts together may have at most {TotalBytesMax} bytes."));
     }
 
+    /// <summary>An empty script is refused (RFC 5804 §2.6).</summary>
+    public static SieveOutcome? CheckBytes(long size) =>
+        size == 0 ? new(SieveStatus.Invalid, "The script is empty.") : CheckSize(size);
+
     public static SieveOutcome? CheckContent(SieveLevel level, string name, ReadOnlySpan<byte> content)
     {
-        if (content.IsEmpty)
+        if (CheckBytes(content.Length) is { } refused)
         {
-            // RFC 5804 §2.6.
-            return new(SieveStatus.Invalid, "The script is empty.");
-        }
-
-        if (CheckSize(content.Length) is { } tooLarge)
-        {
-            return tooLarge;
+            return refused;
         }
 
         _ = SieveScript.Compile(name, level, content, out var error);

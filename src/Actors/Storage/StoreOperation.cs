@@ -29,11 +29,9 @@ public abstract record StoreOperation
     }
 
     /// <summary>
-    /// Commits a body that consists of <paramref name="Head"/> and the rest of a shared body, which is stored only once.
+    /// Commits a body that consists of <paramref name="Head"/> and the rest of a shared body, which is stored once.
     /// </summary>
-    /// <param name="Source">
-    /// A body that has no source itself. It is in this write batch or already in the store.
-    /// </param>
+    /// <param name="Source">A body that has no source itself. It is in this write batch or in the store.</param>
     /// <param name="Added">The number of bytes at the end of the head that the source does not have.</param>
     /// <param name="Octets">The size of the source plus <paramref name="Added"/>.</param>
     internal sealed record InsertCopyBody(BodyId Body, BodyId Source, byte[] Head, int Added, long Octets)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Sieve;
@@ -22,15 +21,17 @@ internal static class SieveCommand
         + (name is null ? "" : ScriptRules.CheckName(name) is { } bad
             ? throw new CommandException(ExitCode.Refused, bad.Message) : $"/{AdminClient.Escape(name)}");
 
-    /// <summary>Reads a script. It is compiled here, because JSON could not carry a file that is not UTF-8.</summary>
-    /// <exception cref="CommandException">The file cannot be read, or has an error.</exception>
-    public static string ReadScript(string file) => Check(file, Read(file, SieveLimits.ScriptBytes));
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public static byte[] ReadScript(string file) => Read(file, SieveLimits.ScriptBytes);
 
-    /// <inheritdoc cref="ReadScript"/>
-    public static string Check(string source, byte[] content) =>
-        ScriptRules.CheckContent(SieveLevel.User, source, content) is { } refused
-            ? throw new CommandException(ExitCode.Refused, $"{source}: {refused.Message}")
-            : Encoding.UTF8.GetString(content);
+    /// <summary>Reads a script and compiles it here, so that an error names the file.</summary>
+    /// <exception cref="CommandException">The file cannot be read, or has an error.</exception>
+    private static byte[] ReadChecked(string file)
+    {
+        var content = ReadScript(file);
+        return ScriptRules.CheckContent(SieveLevel.User, file, content) is { } refused
+            ? throw new CommandException(ExitCode.Refused, $"{file}: {refused.Message}") : content;
+    }
 
     private static Command Put(Terminal terminal, AdminTarget target)
     {
@@ -46,7 +47,7 @@ internal static class SieveCommand
         return SieveCall.Bind(command, target, [file], [name, activate], async (call, cancel) =>
         {
             var path = call.Words[0];
-            var script = new NewSieveScript(ReadScript(path), call.Arguments.GetValue(activate));
+            var script = NewSieveScript.Of(ReadChecked(path)) with { Activate = call.Arguments.GetValue(activate) };
             var named = call.Arguments.GetValue(name) ?? (path == "-" ? "main" : NameOf(path));
             await call.Client.SendAsync(
                 HttpMethod.Put, PathOf(call.Scope, named), script, SieveJson.Default.NewSieveScript, cancel);
@@ -160,7 +161,8 @@ internal static class SieveCommand
             var (arguments, path) = (call.Arguments, call.Arguments.GetValue(file));
             var request = new SieveTestRequest(
                 Read(call.Words[0], SieveTester.MessageBytesMax), path ?? arguments.GetValue(name),
-                path is null ? null : ReadScript(path), arguments.GetValue(from), arguments.GetValue(to));
+                path is null ? null : NewSieveScript.TextOf(ReadChecked(path)), arguments.GetValue(from),
+                arguments.GetValue(to));
             var result = await call.Client.PostAsync(
                 $"{PathOf(call.Scope)}/test", request, SieveJson.Default.SieveTestRequest,
                 SieveJson.Default.SieveTestView, cancel);

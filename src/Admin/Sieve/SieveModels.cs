@@ -1,6 +1,9 @@
 using System.ComponentModel;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Unicode;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -21,7 +24,19 @@ internal sealed record SieveTextView(
 
 internal sealed record NewSieveScript(
     [property: Description("At most 1 MiB of UTF-8")] string Content,
-    [property: Description("Also makes it the active script")] bool Activate = false);
+    [property: Description("Also makes it the active script")] bool Activate = false,
+    [property: Description("The script in Base64, for a file that is not UTF-8. The content is then ignored")]
+    byte[]? Bytes = null,
+    [property: Description("Stores the script even if it has an error. It cannot be activated until it is corrected")]
+    bool Unchecked = false)
+{
+    public static NewSieveScript Of(byte[] file) =>
+        Utf8.IsValid(file) ? new(Encoding.UTF8.GetString(file)) : new("", Bytes: file);
+
+    /// <summary>Bytes that are not UTF-8 are read as Windows-1252, so that a comment stays legible.</summary>
+    public static string TextOf(byte[] file) =>
+        Utf8.IsValid(file) ? Encoding.UTF8.GetString(file) : MailText.Decode(file, null);
+}
 
 internal sealed record SieveTestRequest(
     [property: Description("The message with its header, in Base64; at most 16 MiB")] byte[] Message,

@@ -58,7 +58,7 @@ internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore s
         var owner = await FindOwnerAsync(caller, scope, changes: false, cancellationToken);
         return owner.IsRefused ? owner.Refusal
             : await scripts.GetAsync(owner.Value.Id, name, cancellationToken) is { } found
-                ? new SieveTextView(name, found.IsActive, Encoding.UTF8.GetString(found.Content), found.Modified)
+                ? new SieveTextView(name, found.IsActive, NewSieveScript.TextOf(found.Content), found.Modified)
                 : Refusal.NotFound("script", name);
     }
 
@@ -69,9 +69,11 @@ internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore s
         caller, scope, "sieve.put", name,
         (owner, audit) =>
         {
-            var content = Encoding.UTF8.GetBytes(script.Content);
+            var content = script.Bytes ?? Encoding.UTF8.GetBytes(script.Content);
             audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
-            return scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
+            return script is { Unchecked: true, Activate: false }
+                ? scripts.PutInactiveAsync(owner, name, content, cancellationToken)
+                : scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
         },
         cancellationToken);
 

@@ -3,7 +3,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Import.Imap;
@@ -70,8 +69,7 @@ internal sealed class ManageSieveSource(Stream stream, CancellationToken cancell
         {
             var name = Encoding.UTF8.GetString(line[0]);
             var content = await AskAsync($"GETSCRIPT {Literal(line[0])}") is [[var text], ..] ? text : [];
-            scripts.Add(
-                new(name, line is [_, var state] && Is(state, "ACTIVE"), () => SieveCommand.Check(name, content)));
+            scripts.Add(new(name, line is [_, var state] && Is(state, "ACTIVE"), () => content));
         }
 
         _ = await AskAsync("LOGOUT");

@@ -14,7 +14,7 @@ internal enum ListAction
     Trust,
     Junk,
 
-    /// <summary>The client would be refused, but an allow list that could prevent that is down.</summary>
+    /// <summary>The client would be refused, but an allow list that could prevent that is down or broken.</summary>
     Defer,
     Refuse,
 }
@@ -63,7 +63,8 @@ internal sealed class DnsLists(
             [.. await Task.WhenAll(_lists.Select(list => LookUpAsync(list, client, deadline.Token)))];
         var score = answers.Where(static answer => answer.State == ListResult.Listed)
             .Sum(static answer => answer.List.Weight);
-        var doubt = answers.Where(static answer => answer is { State: ListResult.Unavailable, List.Weight: < 0 })
+        var doubt = answers
+            .Where(static answer => answer is { State: ListResult.Unavailable or ListResult.Broken, List.Weight: < 0 })
             .Sum(static answer => answer.List.Weight);
         var action = score + doubt >= options.RefuseScore ? ListAction.Refuse
             : score >= options.RefuseScore ? ListAction.Defer

@@ -36,6 +36,19 @@ internal static class RawText
         return raw[..length];
     }
 
+    /// <summary>Returns the first characters, as far as they fit into a variable.</summary>
+    public static string First(string raw, long characters)
+    {
+        raw = Truncate(raw, SieveLimits.VariableBytes);
+        var length = 0;
+        while (length < raw.Length && (IsContinuation(raw[length]) || characters-- > 0))
+        {
+            length++;
+        }
+
+        return raw[..length];
+    }
+
     public static bool IsContinuation(char octet) => (octet & 0xC0) == 0x80;
 
     /// <summary>Returns the text with a space for each run of control characters, such as a line break.</summary>

@@ -20,8 +20,11 @@ internal sealed class SieveField(string name, string lines, Func<string, string>
         .Replace("\r\n", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal));
 
     /// <summary>The value converted to UTF-8 (RFC 5228 §2.7.2), in raw text.</summary>
-    public string Decoded => field ??= Ascii.IsValid(Written) && !Written.Contains("=?", StringComparison.Ordinal)
-        ? Written : RawText.From(decode(Written));
+    public string Decoded => field ??= Decode(Written);
+
+    /// <summary>Converts a piece of the value like <see cref="Decoded"/>.</summary>
+    public string Decode(string raw) =>
+        Ascii.IsValid(raw) && !raw.Contains("=?", StringComparison.Ordinal) ? raw : RawText.From(decode(raw));
 
     public bool Is(string other) => name.Length > 0 && Ascii.EqualsIgnoreCase(name, other);
 }

@@ -26,7 +26,37 @@ internal abstract record SieveNeed
 internal sealed record SieveBodyPart(string ContentType, string Content, string? Text);
 
 /// <param name="Raw">The undecoded body as <see cref="RawText"/>, or null if the message is only a header.</param>
-internal sealed record SieveBody(string? Raw, IReadOnlyList<SieveBodyPart> Parts);
+internal sealed record SieveBody(string? Raw, IReadOnlyList<SieveBodyPart> Parts)
+{
+    /// <summary>The message as the outermost MIME part.</summary>
+    public SievePart Root { get; init; } = new(null, Raw ?? "", []);
+}
+
+/// <summary>A MIME part, as "foreverypart" visits it (RFC 5703 §3).</summary>
+/// <param name="header">Null for the message itself, whose header a script may have edited.</param>
+/// <param name="text">The decoded content in <see cref="RawText"/>. It is empty unless the part is text.</param>
+internal sealed class SievePart(Lazy<SieveHeader>? header, string text, IReadOnlyList<SievePart> children)
+{
+    public SieveHeader? Header => header?.Value;
+
+    public string Text => text;
+
+    public IReadOnlyList<SievePart> Children => children;
+
+    /// <summary>Returns this part and all within it, depth first.</summary>
+    public IEnumerable<SievePart> Walk(WorkBudget work)
+    {
+        for (var next = new Stack<SievePart>([this]); next.TryPop(out var part);)
+        {
+            work.Spend(200 + (10L * part.Children.Count));
+            yield return part;
+            foreach (var child in part.Children.Reverse())
+            {
+                next.Push(child);
+            }
+        }
+    }
+}
 
 /// <param name="SpecialUses">Attributes such as \Junk.</param>
 internal sealed record SieveFolder(string Name, IReadOnlyList<string> SpecialUses);
@@ -62,9 +92,7 @@ internal sealed record SieveInput(SieveHeader Header, long Size, string From, st
     /// <summary>The value is null for a script that does not exist.</summary>
     public Dictionary<SieveNeed.Script, SieveScript?> Scripts => field ??= [];
 
-    /// <summary>
-    /// The scripts that had finished when a later one needed data. The next run continues after them.
-    /// </summary>
+    /// <summary>The scripts that had finished when a later one needed data. The next run skips them.</summary>
     public SieveProgress? Progress { get; set; }
 
     /// <summary>Repeated runs share one budget.</summary>

@@ -55,7 +55,11 @@ internal abstract record SieveAction
     /// <param name="Importance">1 is high, 2 normal and 3 low.</param>
     /// <param name="Message">One line for the subject, which takes precedence over that of the URI.</param>
     /// <param name="From">One line with a valid address. The user may not own this address.</param>
-    public sealed record Notify(MailtoUri Target, int Importance, string? Message, string? From) : SieveAction;
+    public sealed record Notify(MailtoUri Target, int Importance, string? Message, string? From) : SieveAction
+    {
+        /// <summary>The name by which "denotify" can cancel it, in raw text.</summary>
+        public string? Id { get; init; }
+    }
 }
 
 /// <summary>An entry that the "duplicate" test adds to the user's list (RFC 7352 §3).</summary>

@@ -13,7 +13,7 @@ internal sealed record BodyTail(long Source, long Added)
         "SELECT source, added FROM body_tail WHERE body = $1",
         static row => new BodyTail(row.Number(0), row.Number(1)), body);
 
-    /// <summary>Hands the sources of deleted bodies over to the sweeper, and returns the bodies that had none.</summary>
+    /// <summary>Hands the sources of deleted bodies to the sweeper, and returns the bodies that had none.</summary>
     /// <param name="since">The copies have already waited for their readers, so the sources are due at once.</param>
     public static async ValueTask<long[]> ReleaseAsync(ISqlSession session, long[] deleted, long since)
     {

@@ -31,7 +31,13 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
     public async Task<SieveOutcome> PutAsync(
         SieveOwner owner, string name, ReadOnlyMemory<byte> content, bool activates,
         Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) =>
-        ScriptRules.CheckName(name) ?? ScriptRules.CheckContent(owner.Level, name, content.Span) ?? await ChangeAsync(
+        ScriptRules.CheckName(name) ?? ScriptRules.CheckContent(owner.Level, name, content.Span)
+        ?? await SaveAsync(owner, name, content, activates, objection, cancellationToken).ConfigureAwait(false);
+
+    private async Task<SieveOutcome> SaveAsync(
+        SieveOwner owner, string name, ReadOnlyMemory<byte> content, bool activates,
+        Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) =>
+        ScriptRules.CheckName(name) ?? await ChangeAsync(
             owner,
             async (session, stored) =>
             {
@@ -48,15 +54,27 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
             },
             cancellationToken).ConfigureAwait(false);
 
+    /// <summary>Stores a script that need not compile. It must not replace the active one.</summary>
+    public Task<SieveOutcome> PutInactiveAsync(
+        SieveOwner owner, string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) => SaveAsync(
+        owner, name, content, activates: false,
+        stored => ScriptRules.CheckBytes(content.Length)
+            ?? (stored is { IsActive: true } ? ScriptRules.Replaced : null),
+        cancellationToken);
+
     public SieveOutcome Check(SieveOwner owner, ReadOnlySpan<byte> content) =>
         ScriptRules.CheckContent(owner.Level, "script", content) ?? SieveOutcome.Done;
 
-    public Task<SieveOutcome> ActivateAsync(SieveOwner owner, string? name, CancellationToken cancellationToken) =>
-        ChangeAsync(
+    /// <summary>An import may have stored a script that cannot run. It is compiled outside the transaction.</summary>
+    public async Task<SieveOutcome> ActivateAsync(
+        SieveOwner owner, string? name, CancellationToken cancellationToken) =>
+        (await GetAsync(owner, name ?? "", cancellationToken).ConfigureAwait(false) is { } found
+            ? ScriptRules.CheckContent(owner.Level, found.Name, found.Content) : null)
+        ?? await ChangeAsync(
             owner,
             async (session, stored) => name is null || stored.Any(script => script.Name == name)
                 ? await ActivateAsync(session, owner, name ?? "").ConfigureAwait(false) : ScriptRules.NotFound,
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
 
     public Task<SieveOutcome> DeleteAsync(SieveOwner owner, string name, CancellationToken cancellationToken) =>
         ChangeAsync(

@@ -30,7 +30,7 @@ internal sealed class FilteredMail(ManagedNode node, string domain)
         """
         require ["body", "copy", "duplicate", "editheader", "enotify", "envelope", "environment", "ereject", "fileinto",
           "imap4flags", "include", "mailbox", "regex", "reject", "relational", "comparator-i;ascii-numeric", "spamtest",
-          "special-use", "subaddress", "vacation", "variables"];
+          "special-use", "subaddress", "vacation", "variables", "mime", "foreverypart", "extracttext"];
         """;
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;

@@ -54,6 +54,72 @@ public abstract class SieveDeliverySuite(ManagedNode node)
             await http.GetStringAsync("/metrics", Cancelled));
     }
 
+    [Theory]
+    [InlineData("""foreverypart { if header :mime :matches :subtype "Content-Type" "*" { set "x" "${x}-${1}"; } }""",
+        "-mixed-plain-rfc822-alternative-html-pdf")]
+    [InlineData("""
+        foreverypart :name "a" { if header :mime :type "Content-Type" "message" { foreverypart {
+            set "x" "${x}."; if header :mime :contenttype "Content-Type" "text/html" { break :name "a"; }
+        } } set "x" "${x}-"; }
+        """, "--..")]
+    [InlineData("""
+        if header :mime :anychild :param "filename" :is "Content-Disposition" "Grüße.pdf" { set "x" "a"; }
+        if header :mime :anychild :param "name" :is "Content-Type" "für.pdf" { set "x" "${x}b"; }
+        if address :mime :anychild :domain "from" "inner.test" { set "x" "${x}c"; }
+        if anyof (exists :mime "Content-Disposition", header :mime :type "Content-Type" "text") { set "x" "no"; }
+        """, "abc")]
+    [InlineData("""
+        foreverypart { if header :mime :type "Content-Type" "text" { extracttext :upper :first 5 "y"; break; } }
+        if string "${y}" "SCHöN" { set "x" "text"; }
+        """, "text")]
+    public async Task Scripts_test_and_visit_MIME_parts(string script, string expected)
+    {
+        var mail = await FilteredMail.NewAsync(node);
+        await mail.UseAsync("ann", script + "addflag \"${x}\";");
+
+        await mail.SendAsync("ann", "parts", "Content-Type: multipart/mixed; boundary=a\r\n", """
+            --a
+            Content-Type: text/plain; charset=iso-8859-1
+            Content-Transfer-Encoding: quoted-printable
+
+            Sch=F6ne Tage
+            --a
+            Content-Type: message/rfc822
+
+            From: x@inner.test
+            Content-Type: multipart/alternative; boundary=b
+
+            --b
+            Content-Type: text/html
+
+            <p>Text</p>
+            --b--
+            --a
+            Content-Type: application/pdf; name="=?iso-8859-1?q?f=FCr.pdf?="
+            Content-Disposition: attachment; filename*0*=utf-8''Gr%C3%BC; filename*1*=%C3%9Fe.pdf
+
+            data
+            --a--
+            """.ReplaceLineEndings("\r\n"));
+
+        await mail.AssertHasAsync("ann", $"INBOX: parts {expected}");
+    }
+
+    [Fact]
+    public async Task Dotted_names_find_and_create_folders_with_levels()
+    {
+        var mail = await FilteredMail.NewAsync(node);
+        await mail.UseAsync("ann", """
+            if header :is "subject" "first" { fileinto "INBOX.Trash"; fileinto :create "INBOX.Lists.dev"; }
+            if mailboxexists "Lists.dev" { fileinto :create "Lists.ops"; fileinto :create "example.com"; }
+            """);
+
+        await mail.SendAsync("ann", "first");
+        await mail.SendAsync("ann", "next");
+
+        await mail.AssertHasAsync("ann", "Trash: first", "Lists/dev: first", "Lists/ops: next", "example.com: next");
+    }
+
     [Fact]
     public async Task A_failing_script_or_action_keeps_the_message_and_the_trace_says_why()
     {

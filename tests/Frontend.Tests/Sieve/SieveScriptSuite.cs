@@ -48,7 +48,7 @@ public abstract class SieveScriptSuite(ManagedNode node)
         await node.RefusedAsync("starts with its header", $"sieve test {ann}", file);
         await node.RefusedAsync("line 2: ", $"sieve put {ann}", Write("bad", "keep;\nfileinto \"X\";"));
         await node.RefusedAsync(
-            "line 2: The script is not valid UTF-8", $"sieve put {ann}", Write("l", "\n# ü", Encoding.Latin1));
+            "line 2: The script is not valid UTF-8", $"sieve put {ann}", Write("l", "\nkeep \"ü\";", Encoding.Latin1));
         await node.RefusedAsync("UTF-16", $"sieve put {ann}", Write("wide", "\uFEFFkeep;", Encoding.Unicode));
         await node.RefusedAsync("at most 1048576 bytes", $"sieve put {ann}", Write("huge", new string('#', 2_000_000)));
         await node.RefusedAsync(
@@ -141,7 +141,8 @@ public abstract class SieveScriptSuite(ManagedNode node)
             Directory.CreateDirectory(Path.Combine(home, directory));
         }
 
-        File.WriteAllText(Path.Combine(home, "sieve/roundcube.sieve"), "require \"include\"; include \"work\";");
+        const string Active = "require \"include\"; include \"work\"; # Grüße";
+        File.WriteAllText(Path.Combine(home, "sieve/roundcube.sieve"), Active, Encoding.Latin1);
         File.WriteAllText(Path.Combine(home, "sieve/work.sieve"), Script);
         File.WriteAllText(Path.Combine(home, "sieve/pipe.sieve"), "\nrequire \"vnd.dovecot.pipe\";");
         File.WriteAllText(Path.Combine(home, "sieve/work.svbin"), "\0");
@@ -156,7 +157,12 @@ public abstract class SieveScriptSuite(ManagedNode node)
         await mail.SendAsync("ann", "second");
 
         Assert.Contains("Sieve scripts: work, roundcube (active).", output, StringComparison.Ordinal);
-        Assert.Matches("the Sieve script pipe was not imported.*line 2: .*vnd.dovecot.pipe", output);
+        Assert.Matches("the Sieve script pipe cannot run here.*line 2: .*vnd.dovecot.pipe", output);
+        Assert.Equal(Active, await node.OkAsync($"sieve get {ann}"));
+        Assert.Contains("pipe\toff", await node.OkAsync($"sieve list {ann}"), StringComparison.Ordinal);
+        await node.RefusedAsync("line 2: ", $"sieve activate {ann} pipe");
+        Assert.NotNull(await node.Service<SieveOperations>().PutAsync(
+            Caller.Host, new(ann), "roundcube", new("broken", Unchecked: true), null, Cancelled));
         await mail.AssertHasAsync("ann", "Work: first", "Trash: second");
     }
 

@@ -35,6 +35,7 @@ public abstract class PolicySuite(PolicySite site)
             (12, "key.bits", "127.0.0.4"), (13, "weak", "127.0.0.2"), (13, "key.bits", "127.0.0.8"),
             (14, "block", "127.0.0.2"), (14, "allow", "127.0.5.1"), (15, "block", "127.255.255.254"),
             (16, "block", "198.51.100.7"), (17, "everything", "127.0.0.2"), (19, "block", "127.0.0.2"),
+            (29, "block", "127.0.0.2"), (29, "allow", "127.0.0.255"),
         ])
         {
             dns.Add(FormattableString.Invariant($"{client}.2.0.192.{zone}.test"), answer);
@@ -53,6 +54,7 @@ public abstract class PolicySuite(PolicySite site)
         Starts("550 5.7.1 Client 192.0.2.11 is listed by weak.test, bits", Rcpt("192.0.2.11"));
         Assert.All(["12", "13", "14", "15", "16", "17", "18"], client => Starts("250", Rcpt("192.0.2." + client)));
         Starts("451 4.7.1", Rcpt("192.0.2.19"));
+        Starts("451 4.7.1", Rcpt("192.0.2.29"));
 
         Starts("250", site.Send(Suspect, Far, "Subject: suspect", [ann]));
         Starts("250", site.Send(Clean, Far, "Subject: clean", [ann]));
@@ -95,6 +97,24 @@ public abstract class PolicySuite(PolicySite site)
         user.Ask($"RCPT TO:<{bob}>", "250");
         site.AssertTraced(ann, "Greylisted");
         site.AssertCounted("mailcluster_greylist_checks_total{result=\"known\"}");
+    }
+
+    [Fact]
+    public void Greylisting_recognizes_a_retry_from_another_network_by_SPF_and_one_with_a_new_bounce_address()
+    {
+        (string ann, _) = site.AddTenant("pools");
+        site.Dns.AddText("pool.test", "v=spf1 ip4:198.18.0.0/15 -all");
+
+        Starts("450", site.Rcpt("198.18.1.1", "news@pool.test", ann));
+        Starts("450", site.Rcpt("192.0.0.1", "bounce-0@list.test", ann));
+        int attempt = 1;
+        Until.True(
+            () => site.Rcpt($"198.18.{++attempt % 250}.1", "news@pool.test", ann)[0] == '2'
+                && site.Rcpt("192.0.0.2", $"bounce-{attempt}@list.test", ann)[0] == '2',
+            "both retries pass");
+
+        Assert.StartsWith("450", site.Rcpt("198.20.0.1", "news@pool.test", ann), StringComparison.Ordinal);
+        Assert.StartsWith("450", site.Rcpt("198.19.0.1", "other@pool.test", ann), StringComparison.Ordinal);
     }
 
     [Fact]

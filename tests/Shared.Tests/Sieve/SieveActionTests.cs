@@ -24,7 +24,7 @@ public sealed class SieveActionTests
     [InlineData(
         "if address :regex 'from' '(x)?(.*)@' { set :upperfirst :lower 'A' '${1}${2}B'; } fileinto '${a}';", "Bobb")]
     [InlineData("set :length 'n' 'Grüße'; set :encodeurl 'u' 'a ü'; fileinto '${n}${u}${';", "5a%20%C3%BC${")]
-    [InlineData("if ihave 'mime' { foreverypart { break; } } else { fileinto 'A'; }", "A")]
+    [InlineData("if ihave 'enclose' { enclose 'text'; } else { fileinto 'A'; }", "A")]
     [InlineData(
         "addheader 'X-A' '1'; deleteheader 'to'; if allof (exists 'x-a', not exists 'to') { discard; }", "discard")]
     [InlineData("vacation 'Away'; notify 'mailto:a@b.test'; notify 'mailto:A@b.test';", "vacation; notify; keep")]
@@ -41,7 +41,7 @@ public sealed class SieveActionTests
     [InlineData("vacation 'A'; vacation 'B';", "only once")]
     [InlineData("discard; set 'a' 'nobody'; redirect '${a}';", "not a valid mail address")]
     [InlineData("addflag 'a'; fileinto '${unset}';", "not a valid folder name")]
-    [InlineData("if not ihave 'mime' { foreverypart { } }", "not a known command")]
+    [InlineData("if not ihave 'enclose' { enclose 'text'; }", "not a known command")]
     [InlineData("include 'missing';", "does not exist")]
     [InlineData("set 'a' '1'; global 'a';", "before it was declared")]
     public void A_failing_script_keeps_the_message_and_says_why(string script, string cause)

@@ -9,8 +9,13 @@ public sealed class SieveCompilerTests
     [Theory]
     [InlineData("keep;\nfileinto \"a\";", 2, "needs require \"fileinto\"")]
     [InlineData("keep;\nrequire \"copy\";", 2, "must come before")]
-    [InlineData("require \"mime\";", 1, "\"mime\" is not supported")]
-    [InlineData("require \"imapflags\";", 1, "Use \"imap4flags\"")]
+    [InlineData("require \"enclose\";", 1, "\"enclose\" is not supported")]
+    [InlineData("require \"imap4flags\"; mark;", 1, "needs require \"imapflags\"")]
+    [InlineData("require \"notify\"; notify :method \"sms\";", 1, "notification method")]
+    [InlineData("require \"notify\"; notify :options \"123\";", 1, "not a valid mail address")]
+    [InlineData("require \"mime\"; if exists :anychild \"a\" { }", 1, "needs \":mime\"")]
+    [InlineData("require \"foreverypart\"; foreverypart { }\nbreak;", 2, "must be inside")]
+    [InlineData("require \"foreverypart\"; foreverypart { break :name \"a\"; }", 1, "No enclosing loop")]
     [InlineData("\n\nkeep\nstop;", 3, "semicolon")]
     [InlineData("keep", 1, "Expected \";\"")]
     [InlineData("if true {\nkeep;\n", 1, "not closed")]
@@ -65,7 +70,7 @@ public sealed class SieveCompilerTests
         Assert.Contains("UTF-16", ErrorOf(Encoding.Unicode.GetBytes("\uFEFFkeep;")).Message, StringComparison.Ordinal);
         Assert.Equal(
             new("main", 2, "The script is not valid UTF-8. Save it as UTF-8."),
-            ErrorOf(Encoding.Latin1.GetBytes("keep;\n# Grüße")));
+            ErrorOf(Encoding.Latin1.GetBytes("# Grüße\nif header \"subject\" \"Grüße\" { }")));
     }
 
     [Theory]

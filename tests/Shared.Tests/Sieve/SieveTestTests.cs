@@ -59,7 +59,7 @@ public sealed class SieveTestTests
     [InlineData("environment 'phase' 'during'", true)]
     [InlineData("environment :contains 'unknown' ''", false)]
     [InlineData("ihave ['copy', 'body']", true)]
-    [InlineData("anyof (ihave 'variables', ihave 'mime')", false)]
+    [InlineData("anyof (ihave 'variables', ihave 'enclose')", false)]
     [InlineData("allof (spamtest '0', spamtest :count 'eq' '0')", true)]
     public void A_test_has_the_result_that_its_rfc_gives(string test, bool expected) =>
         Assert.Equal(expected, Holds(new(), test));

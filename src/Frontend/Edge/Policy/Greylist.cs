@@ -5,13 +5,15 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Policy;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Edge.Policy;
 
 /// <summary>
-/// Defers the first attempt of each network, sender and recipient (RFC 6647 §5). A client that has retried is known,
-/// and is not deferred again while it keeps sending.
+/// Defers the first attempt of each network, sender and recipient (RFC 6647 §5). If SPF passes, the retry may come from
+/// any network that SPF also allows. A client that has retried is known, and is not deferred again while it keeps
+/// sending.
 /// </summary>
 internal sealed class Greylist(
     GreylistOptions options, GreylistStore store, PolicyMetrics metrics, TimeProvider time, ILogger<Greylist> log)
@@ -28,9 +30,11 @@ internal sealed class Greylist(
 
     public bool IsOn => options.IsOn;
 
+    /// <param name="passesSpf">Is called only for a client and an attempt that are both unknown.</param>
     /// <returns>How long the client must still wait, or null if the recipient is accepted.</returns>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<TimeSpan?> CheckAsync(IPAddress client, string sender, string recipient)
+    public async ValueTask<TimeSpan?> CheckAsync(
+        IPAddress client, string helo, string sender, string recipient, Func<ValueTask<bool>> passesSpf)
     {
         if (!IsOn || options.ExemptNetworks.Any(network => network.Contains(client)))
         {
@@ -41,7 +45,8 @@ internal sealed class Greylist(
         var isV4 = client.AddressFamily == AddressFamily.InterNetwork;
         var address = client.GetAddressBytes();
         var known = Hash(address.AsSpan(0, isV4 ? 4 : 8), "");
-        var triplet = Hash(address.AsSpan(0, isV4 ? 3 : 6), $"{Stable(sender)}\n{recipient}".ToLowerInvariant());
+        var to = recipient.ToLowerInvariant();
+        var triplet = Hash(address.AsSpan(0, isV4 ? 3 : 6), $"{RetriedSender.StablePartOf(sender)}\n{to}");
         var now = time.GetUtcNow();
         var entries = await store.FindAsync([known, triplet], now, CancellationToken.None);
         if (entries.FirstOrDefault(entry => entry.Id == known) is { } host)
@@ -53,6 +58,12 @@ internal sealed class Greylist(
             }
 
             return Result("known", null);
+        }
+
+        if (entries.IsEmpty && await passesSpf())
+        {
+            triplet = Hash([], $"{RetriedSender.StablePartOf(sender, helo)}\n{to}");
+            entries = await store.FindAsync([triplet], now, CancellationToken.None);
         }
 
         if (entries is not [var attempt])
@@ -79,11 +90,6 @@ internal sealed class Greylist(
 
     private static long Hash(ReadOnlySpan<byte> network, string text) => BinaryPrimitives.ReadInt64BigEndian(
         SHA256.HashData([(byte)network.Length, .. network, .. Encoding.UTF8.GetBytes(text)]));
-
-    /// <summary>Removes a BATV tag ("prvs=TAG=name@domain"), which may differ in each attempt.</summary>
-    private static string Stable(string sender) =>
-        sender.StartsWith("prvs=", StringComparison.OrdinalIgnoreCase) && sender.Split('=', 3) is [_, _, var rest]
-            ? rest : sender;
 
     private TimeSpan? Result(string name, TimeSpan? wait)
     {

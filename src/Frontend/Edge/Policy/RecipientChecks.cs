@@ -79,7 +79,9 @@ internal sealed class RecipientChecks(
         }
 
         return score.Action != ListAction.Trust
-            && await greylist.CheckAsync(client.Address, sender, TraceHeaders.AddressOf(asked.To)) is { } wait
+            && await greylist.CheckAsync(
+                client.Address, asked.Helo, sender, TraceHeaders.AddressOf(asked.To),
+                () => PassesSpfAsync(asked, sender)) is { } wait
                 ? new(450, "4.7.1", string.Create(
                     CultureInfo.InvariantCulture,
                     $"Greylisted, try again in {Math.Ceiling(wait.TotalSeconds)} seconds"))

@@ -13,6 +13,7 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
     private const long VacationDaysMax = 365;
     private const int SubjectBytesMax = 900;
     private const int FlagsMax = 128;
+    private const string Flagged = "\\Flagged";
 
     public static SieveAction.Store Keep(IEnumerable<string> flags, SieveHeader? header) =>
         new(FolderName.Inbox, [.. flags.Select(SieveFlags.Normalize)], header) { IsKeep = true };
@@ -43,6 +44,16 @@ internal sealed class ActionCommands(SieveState state, SieveVariables variables,
                 break;
             case "notify":
                 actions.Add(Notify(command), cancelsKeep: false);
+                break;
+            case SieveGrammar.DraftNotify:
+                new DraftNotifications(state, variables, actions).Notify(command);
+                break;
+            case "denotify":
+                new DraftNotifications(state, variables, actions).Cancel(command);
+                break;
+            case "mark" or "unmark":
+                state.Flags = ParseFlags(command.Name == "mark"
+                    ? [.. state.Flags, Flagged] : [.. state.Flags.Except([Flagged], StringComparer.OrdinalIgnoreCase)]);
                 break;
             case "addheader":
                 AddField(command);

@@ -10,9 +10,13 @@ internal sealed class ScriptRun(SieveState state, ActionList actions)
     private readonly List<SieveScript> _running = [];
     private readonly List<SieveScript> _started = [];
 
+    /// <summary>The loop that the last "break" names, or null for the innermost one.</summary>
+    private string? _brokenLoop;
+
     private enum Flow
     {
         Continue,
+        Break,
         Return,
         Stop,
     }
@@ -75,7 +79,17 @@ internal sealed class ScriptRun(SieveState state, ActionList actions)
                 var message = scope.Variables.Expand(command.Arguments[0].First);
                 throw new SieveException($"The script reports an error: {RawText.Quote(message)}.");
             case "set":
-                scope.Variables.Set(command);
+                scope.Variables.Set(command, scope.Variables.Expand(command.Arguments[1].First));
+                break;
+            case "foreverypart":
+                return RunLoop(command, scope);
+            case "break":
+                _brokenLoop = command.LoopName;
+                return Flow.Break;
+            case "extracttext":
+                var text = RawText.First(state.Part!.Text, command.Tag("characters")?.Value.Number ?? long.MaxValue);
+                state.Input.Work.Spend(4L * text.Length);
+                scope.Variables.Set(command, text);
                 break;
             case "global":
                 scope.Variables.Expand(command.Arguments[0]).ForEach(scope.Variables.DeclareGlobal);
@@ -85,7 +99,29 @@ internal sealed class ScriptRun(SieveState state, ActionList actions)
                 break;
         }
 
-        return Flow.Continue;
+        return state.Need is null ? Flow.Continue : Flow.Stop;
+    }
+
+    /// <summary>RFC 5703 §3. A loop starts with the message itself, and a nested one inside the current part.</summary>
+    private Flow RunLoop(SieveNode loop, Scope scope)
+    {
+        if (state.RequireBody() is not { } body)
+        {
+            return Flow.Stop;
+        }
+
+        var (outer, flow) = (state.Part, Flow.Continue);
+        foreach (var part in (outer ?? body.Root).Walk(state.Input.Work).Skip(outer is null ? 0 : 1))
+        {
+            state.Part = part;
+            if ((flow = RunBlock(loop.Block, scope)) != Flow.Continue)
+            {
+                break;
+            }
+        }
+
+        state.Part = outer;
+        return flow == Flow.Break && (_brokenLoop is null || _brokenLoop == loop.LoopName) ? Flow.Continue : flow;
     }
 
     private bool Include(SieveNode command)

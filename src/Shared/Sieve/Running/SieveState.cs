@@ -30,6 +30,9 @@ internal sealed class SieveState(SieveInput input)
     /// <summary>The first data that was missing from the input. The run ends when this is set.</summary>
     public SieveNeed? Need { get; set; }
 
+    /// <summary>The part that the innermost "foreverypart" is at, or null outside a loop.</summary>
+    public SievePart? Part { get; set; }
+
     /// <summary>The line of the command or test that is running.</summary>
     public int Line { get; set; }
 
@@ -45,8 +48,15 @@ internal sealed class SieveState(SieveInput input)
     public SieveState For(SieveLevel level)
     {
         var next = (SieveState)MemberwiseClone();
-        next.Level = level;
+        (next.Level, next.Part) = (level, null);
         return next;
+    }
+
+    /// <summary>Returns null, and sets the need, if the body has not been read yet.</summary>
+    public SieveBody? RequireBody()
+    {
+        Need ??= input.Body is null ? new SieveNeed.Body() : null;
+        return input.Body;
     }
 
     public void Edit(SieveHeader header)
@@ -60,13 +70,14 @@ internal sealed class SieveState(SieveInput input)
     }
 
     /// <summary>Returns the fields with these names, in the order of the names (RFC 5260 §6).</summary>
-    public List<SieveField> Fields(List<string> names)
+    /// <param name="part">Null for the header of the message.</param>
+    public List<SieveField> Fields(List<string> names, SievePart? part = null)
     {
-        var fields = new List<SieveField>();
+        var (fields, header) = (new List<SieveField>(), part?.Header ?? Header);
         foreach (var name in names)
         {
-            input.Work.Spend(10 + (4L * Header.Fields.Length));
-            foreach (var field in Header.Fields)
+            input.Work.Spend(10 + (4L * header.Fields.Length));
+            foreach (var field in header.Fields)
             {
                 if (field.Is(name))
                 {
@@ -80,9 +91,9 @@ internal sealed class SieveState(SieveInput input)
     }
 
     /// <summary>Like Fields, but only the field that ":index" and ":last" select, if the node has them.</summary>
-    public List<SieveField> Fields(List<string> names, Syntax.SieveNode node)
+    public List<SieveField> Fields(List<string> names, Syntax.SieveNode node, SievePart? part = null)
     {
-        var fields = Fields(names);
+        var fields = Fields(names, part);
         return node.Tag("index")?.Value.Number is not { } index ? fields
             : index > fields.Count ? []
             : [fields[node.Has("last") ? fields.Count - (int)index : (int)index - 1]];

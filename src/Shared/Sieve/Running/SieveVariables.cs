@@ -65,10 +65,9 @@ internal sealed class SieveVariables(bool areEnabled, Dictionary<string, string>
         }
     }
 
-    /// <summary>Runs the command "set", whose modifiers apply in the order of RFC 5229 §4.1.</summary>
-    public void Set(SieveNode command)
+    /// <summary>Runs "set" or "extracttext", whose modifiers apply in the order of RFC 5229 §4.1.</summary>
+    public void Set(SieveNode command, string value)
     {
-        var value = Expand(command.Arguments[1].First);
         work.Spend(8L * value.Length * command.Tags.Length);
         foreach (var group in (ReadOnlySpan<string>)["case", "first", "quote", "encodeurl", "length"])
         {

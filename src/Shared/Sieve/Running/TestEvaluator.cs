@@ -34,11 +34,10 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
             "not" => !Evaluate(test.Tests[0]),
             "allof" => test.Tests.All(Evaluate),
             "anyof" => test.Tests.Any(Evaluate),
-            "exists" => Strings(test, 0).All(name => state.Fields([name]).Count > 0),
+            "exists" or "header" or "address" => test.Has("mime")
+                ? PartsOf(test).Any(part => TestFields(test, part)) : TestFields(test, null),
             "size" => test.Tag("limit")!.Name == "over"
                 ? state.Size > test.Arguments[0].Number : state.Size < test.Arguments[0].Number,
-            "header" => Match(test, state.Fields(Strings(test, 0), test).ConvertAll(static one => one.Decoded)),
-            "address" => Match(test, Addresses(test)),
             "envelope" => Match(test, Envelope(test)),
             "body" => test.Matcher!.Matches(Body(test), variables, captures: false),
             "string" => Match(test, Counted(test, Strings(test, 0))),
@@ -80,10 +79,47 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
     /// <summary>":count" counts addresses, whether or not they have the part (RFC 5231 §4.2).</summary>
     private static string? PartOf(SieveNode test) => test.Matcher!.IsCount ? null : test.Tag("part")?.Name;
 
-    private List<string> Addresses(SieveNode test)
+    /// <summary>RFC 5703 §4. Null stands for the message itself, whose header needs no read of the body.</summary>
+    private IEnumerable<SievePart?> PartsOf(SieveNode test) => !test.Has("anychild")
+        ? (IEnumerable<SievePart?>)[state.Part] : (state.Part ?? state.RequireBody()?.Root)?.Walk(Input.Work) ?? [];
+
+    private bool TestFields(SieveNode test, SievePart? part) => test.Name switch
+    {
+        "exists" => Strings(test, 0).All(name => state.Fields([name], part).Count > 0),
+        "address" => Match(test, Addresses(test, part)),
+        _ => Match(test, test.Tag("piece") is { } piece
+            ? [.. state.Fields(Strings(test, 0), test, part).SelectMany(field => PiecesOf(field, piece))]
+            : state.Fields(Strings(test, 0), test, part).ConvertAll(static one => one.Decoded)),
+    };
+
+    /// <summary>RFC 5703 §4.1. Parameters are decoded from RFC 2231 and from encoded words.</summary>
+    private IEnumerable<string> PiecesOf(SieveField field, SieveTag piece)
+    {
+        var content = ContentField.Parse(ToParse(field.Written));
+        if (piece.Name == "param")
+        {
+            var names = variables.Expand(piece.Value).ToHashSet(StringComparer.OrdinalIgnoreCase);
+            return FieldParameters.Resolve(content.Parameters).Where(parameter => names.Contains(parameter.Name))
+                .Select(parameter => field.Decode(parameter.Value));
+        }
+
+        var words = field.Is("Content-Type") ? content.Value.Split('/', 2, StringSplitOptions.TrimEntries)
+            : [field.Is("Content-Disposition") ? content.Value : ""];
+        return
+        [
+            piece.Name switch
+            {
+                "type" => words[0],
+                "subtype" => words is [_, var subtype] ? subtype : "",
+                _ => string.Join('/', words),
+            },
+        ];
+    }
+
+    private List<string> Addresses(SieveNode test, SievePart? within)
     {
         var (values, tag) = (new List<string>(), PartOf(test));
-        foreach (var field in state.Fields(Strings(test, 0), test))
+        foreach (var field in state.Fields(Strings(test, 0), test, within))
         {
             var addresses = AddressField.Parse(ToParse(field.Written));
             foreach (var address in addresses)
@@ -129,9 +165,8 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
 
     private List<string> Body(SieveNode test)
     {
-        if (Input.Body is not { Raw: { } raw } body)
+        if (state.RequireBody() is not { Raw: { } raw } body)
         {
-            state.Need = Input.Body is null ? new SieveNeed.Body() : null;
             return [];
         }
 
@@ -180,8 +215,9 @@ internal sealed class TestEvaluator(SieveState state, SieveVariables variables)
             return [];
         }
 
-        Input.Work.Spend(20L * folders.Count);
-        name = name is null ? null : FolderName.Normalize(RawText.ToText(name));
+        Input.Work.Spend((name is null ? 20L : 200L) * folders.Count);
+        name = name is null ? null
+            : SieveFolderNames.Resolve(RawText.ToText(ToParse(name)), folders.Select(static folder => folder.Name));
         return folders.Where(folder => name is null || FolderName.Equals(folder.Name, name));
     }
 

@@ -19,6 +19,17 @@ internal static class SieveArguments
             throw new SieveException("Fields are selected with \":index\" and a number that starts at 1.");
         }
 
+        if ((node.Tag("anychild") ?? node.Tag("piece")) is { } option && !node.Has("mime"))
+        {
+            throw new SieveException($"\":{option.Name}\" needs \":mime\".");
+        }
+
+        if (node.Tag("method") is { } method && RawText.Lower(method.Value.First.Text) != "mailto")
+        {
+            throw Invalid(method.Value.First.Text, "notification method. Use \"mailto\"");
+        }
+
+        Check(node.Tag("recipients")?.Value, Address);
         Check(node.Tag("from")?.Value, Address);
         Check(node.Tag("zone")?.Value, Zone);
         Check(node.Tag("specialuse")?.Value, SpecialUse);

@@ -6,6 +6,10 @@ namespace MailCluster.Shared.Sieve.Syntax;
 internal sealed class SieveCompiler
 {
     private readonly HashSet<string> _extensions = ["comparator-i;octet", "comparator-i;ascii-casemap"];
+
+    /// <summary>The names of the enclosing loops. Null stands for a loop without one.</summary>
+    private readonly Stack<string?> _loops = new();
+
     private bool _mayRequire = true;
     private bool _followsIhave;
     private int _patterns;
@@ -49,17 +53,27 @@ internal sealed class SieveCompiler
             throw new SieveException(fault.Message, written.Line);
         }
 
-        return node with
+        var isLoop = node.Name == "foreverypart";
+        if (isLoop)
+        {
+            _loops.Push(node.LoopName);
+        }
+
+        node = node with
         {
             Tests = [.. written.Tests.Select(test => CompileNode(test, isTest: true))],
             Block = CompileBlock(written.Block ?? []),
         };
+        _ = isLoop ? _loops.Pop() : null;
+        return node;
     }
 
     private SieveNode Check(WrittenNode written, bool isTest)
     {
         var name = RawText.Quote(written.Name);
-        if (!(isTest ? SieveGrammar.Tests : SieveGrammar.Commands).TryGetValue(written.Name, out var syntax))
+        var key = written.Name == "notify" && _extensions.Contains("notify") && !_extensions.Contains("enotify")
+            ? SieveGrammar.DraftNotify : written.Name;
+        if (!(isTest ? SieveGrammar.Tests : SieveGrammar.Commands).TryGetValue(key, out var syntax))
         {
             throw Unavailable($"{name} is not a known {(isTest ? "test" : "command")}.");
         }
@@ -68,15 +82,19 @@ internal sealed class SieveCompiler
         var arguments = new Queue<WrittenArgument>(written.Arguments);
         var tags = ReadTags(name, syntax, arguments);
         CheckShape(name, syntax, written);
-        var node = new SieveNode(written.Name, written.Line, tags, ReadArguments(name, syntax, arguments));
+        var node = new SieveNode(key, written.Line, tags, ReadArguments(name, syntax, arguments));
         if (syntax.Tags.Any(static tag => tag.Group == "match"))
         {
             var comparator = RawText.Lower(node.Tag("comparator")?.Value.First.Text ?? "i;ascii-casemap");
             Require($"comparator-{comparator}", $"The comparator {RawText.Quote(comparator)}");
             node = node with { Matcher = new(comparator, node.Tag("match"), node.Arguments[^1].Strings) };
-            _patterns += node.Matcher.Patterns;
+        }
+        else if (node.Tag("key") is { } match)
+        {
+            node = node with { Matcher = new("i;octet", match, match.Value.Strings) };
         }
 
+        _patterns += node.Matcher?.Patterns ?? 0;
         if (_patterns > SieveLimits.Patterns)
         {
             throw new SieveException($"The script has more than {SieveLimits.Patterns} regular expressions.");
@@ -199,7 +217,11 @@ internal sealed class SieveCompiler
                 _followsIhave = true;
                 Enable(names.All(SieveGrammar.IsOptional) ? names : []);
                 break;
-            case "set" or "global" or "setflag" or "addflag" or "removeflag" or "hasflag":
+            case "break" or "extracttext" when _loops.Count == 0:
+                throw new SieveException($"\"{node.Name}\" must be inside \"foreverypart\".");
+            case "break" when node.LoopName is { } loop && !_loops.Contains(loop):
+                throw new SieveException($"No enclosing loop has the name {RawText.Quote(loop)}.");
+            case "set" or "global" or "extracttext" or "setflag" or "addflag" or "removeflag" or "hasflag":
                 foreach (var name in names)
                 {
                     Require("variables", "A variable name");
@@ -214,23 +236,18 @@ internal sealed class SieveCompiler
     {
         foreach (var capability in capabilities)
         {
-            if (!SieveGrammar.Capabilities.Contains(capability))
+            if (!SieveGrammar.IsKnown(capability))
             {
-                var hint = capability switch
-                {
-                    "imapflags" => " Use \"imap4flags\".",
-                    "notify" => " Use \"enotify\".",
-                    _ => "",
-                };
-                throw new SieveException($"The extension {RawText.Quote(capability)} is not supported.{hint}");
+                throw new SieveException($"The extension {RawText.Quote(capability)} is not supported.");
             }
 
-            // RFC 6131 §2 and RFC 5235 §3.2 make these two imply the extension that they add to.
+            // RFC 6131 §2 and RFC 5235 §3.2 make two of these imply the extension that they add to.
             _extensions.Add(capability);
             _extensions.Add(capability switch
             {
                 "vacation-seconds" => "vacation",
                 "spamtestplus" => "spamtest",
+                "imapflags" => "imap4flags",
                 _ => capability,
             });
         }
@@ -240,7 +257,7 @@ internal sealed class SieveCompiler
     {
         if (extension is not null && !_extensions.Contains(extension))
         {
-            throw Unavailable(SieveGrammar.Capabilities.Contains(extension)
+            throw Unavailable(SieveGrammar.IsKnown(extension)
                 ? $"{user} needs require \"{extension}\" at the start of the script."
                 : $"{user} is not supported.");
         }

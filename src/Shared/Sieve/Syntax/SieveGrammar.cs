@@ -49,10 +49,14 @@ internal static class SieveGrammar
     public static readonly ImmutableArray<string> Capabilities =
     [
         "body", "comparator-i;ascii-casemap", "comparator-i;ascii-numeric", "comparator-i;octet", "copy", "date",
-        "duplicate", "editheader", "encoded-character", "enotify", "envelope", "environment", "ereject", "fileinto",
-        "ihave", "imap4flags", "include", "index", "mailbox", "regex", "reject", "relational", "spamtest",
-        "spamtestplus", "special-use", "subaddress", "vacation", "vacation-seconds", "variables",
+        "duplicate", "editheader", "encoded-character", "enotify", "envelope", "environment", "ereject", "extracttext",
+        "fileinto", "foreverypart", "ihave", "imap4flags", "include", "index", "mailbox", "mime", "regex", "reject",
+        "relational", "spamtest", "spamtestplus", "special-use", "subaddress", "vacation", "vacation-seconds",
+        "variables",
     ];
+
+    /// <summary>The key of "notify" in a script that requires the draft. No script can spell it.</summary>
+    public const string DraftNotify = "draft notify";
 
     private static readonly TagSyntax[] Match =
     [
@@ -68,6 +72,17 @@ internal static class SieveGrammar
     ];
 
     private static readonly TagSyntax[] Index = [Tag("index", Number, "index"), Tag("last", extension: "index")];
+    private static readonly TagSyntax[] Mime = [Tag("mime", extension: "mime"), Tag("anychild", extension: "mime")];
+    private static readonly TagSyntax[] Priority = OneOf("priority", "low", "normal", "high");
+
+    /// <summary>RFC 5229 §4.1. Modifiers of the same precedence exclude each other.</summary>
+    private static readonly TagSyntax[] Modifiers =
+    [
+        .. OneOf("case", "lower", "upper"), .. OneOf("first", "lowerfirst", "upperfirst"),
+        new("quotewildcard", "quote"), new("quoteregex", "quote", Extension: "regex"),
+        Tag("encodeurl", extension: "enotify"), Tag("length"),
+    ];
+
     private static readonly TagSyntax Copy = Tag("copy", extension: "copy");
     private static readonly TagSyntax Flags = Tag("flags", Texts, "imap4flags");
     private static readonly NodeSyntax FlagCommand = new("imap4flags", [], Name, Texts) { Optional = 0 };
@@ -91,14 +106,8 @@ internal static class SieveGrammar
         ["reject"] = new("reject", [], Text),
         ["ereject"] = new("ereject", [], Text),
 
-        // RFC 5229 §4. Modifiers of the same precedence exclude each other.
-        ["set"] = new("variables",
-            [
-                .. OneOf("case", "lower", "upper"), .. OneOf("first", "lowerfirst", "upperfirst"),
-                new("quotewildcard", "quote"), new("quoteregex", "quote", Extension: "regex"),
-                Tag("encodeurl", extension: "enotify"), Tag("length"),
-            ],
-            Name, Text),
+        // RFC 5229 §4.
+        ["set"] = new("variables", Modifiers, Name, Text),
 
         // RFC 5232 §3.
         ["setflag"] = FlagCommand,
@@ -129,22 +138,49 @@ internal static class SieveGrammar
         ["notify"] = new(
             "enotify", [Tag("from", Text), Tag("importance", Text), Tag("options", Texts), Tag("message", Text)], Text),
 
+        // The drafts that became RFC 5232 and RFC 5435, as Dovecot 2.3 runs them.
+        ["mark"] = new("imapflags", []),
+        ["unmark"] = new("imapflags", []),
+        [DraftNotify] = new(
+            "notify",
+            [
+                Tag("method", Name), Tag("id", Text), new("options", "recipients", Texts), Tag("message", Text),
+                .. Priority,
+            ]),
+        ["denotify"] = new(
+            "notify",
+            [
+                new("is", "key", Text), new("contains", "key", Text), new("matches", "key", Text),
+                new("regex", "key", Text, "regex"), .. Priority,
+            ]),
+
+        // RFC 5703 §3 and §7.
+        ["foreverypart"] = new("foreverypart", [Tag("name", Name)]) { HasBlock = true },
+        ["break"] = new("foreverypart", [Tag("name", Name)]),
+        ["extracttext"] = new("extracttext", [.. Modifiers, new("first", "characters", Number)], Name),
+
         // RFC 5463 §5.
         ["error"] = new("ihave", [], Text),
     };
 
     public static readonly Dictionary<string, NodeSyntax> Tests = new()
     {
-        // RFC 5228 §5.
+        // RFC 5228 §5, with the tags of RFC 5703 §4.
         ["true"] = new(null, []),
         ["false"] = new(null, []),
         ["not"] = new(null, []) { Tests = TestCount.One },
         ["allof"] = new(null, []) { Tests = TestCount.List },
         ["anyof"] = new(null, []) { Tests = TestCount.List },
-        ["exists"] = new(null, [], Texts),
+        ["exists"] = new(null, Mime, Texts),
         ["size"] = new(null, OneOf("limit", "over", "under"), Number),
-        ["header"] = new(null, [.. Match, .. Index], Texts, Texts),
-        ["address"] = new(null, [.. Match, .. Index, .. AddressPart], Texts, Texts),
+        ["header"] = new(
+            null,
+            [
+                .. Match, .. Index, .. Mime, .. OneOf("piece", "type", "subtype", "contenttype"),
+                new("param", "piece", Texts),
+            ],
+            Texts, Texts),
+        ["address"] = new(null, [.. Match, .. Index, .. Mime, .. AddressPart], Texts, Texts),
         ["envelope"] = new("envelope", [.. Match, .. AddressPart], Texts, Texts),
 
         // RFC 5173 §4.
@@ -183,9 +219,13 @@ internal static class SieveGrammar
         ["spamtest"] = new("spamtest", [.. Match, Tag("percent", extension: "spamtestplus")], Text),
     };
 
+    /// <summary>Two drafts are accepted for old scripts, but are not announced to editors.</summary>
+    public static bool IsKnown(string capability) =>
+        Capabilities.Contains(capability) || capability is "imapflags" or "notify";
+
     /// <summary>Whether "ihave" can enable it. It cannot change how strings are read (RFC 5463 §4).</summary>
     public static bool IsOptional(string capability) =>
-        Capabilities.Contains(capability) && capability is not ("variables" or "encoded-character");
+        IsKnown(capability) && capability is not ("variables" or "encoded-character");
 
     private static TagSyntax Tag(string name, ArgumentKind value = ArgumentKind.None, string? extension = null) =>
         new(name, name, value, extension);

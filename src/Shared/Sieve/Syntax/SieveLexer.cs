@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Unicode;
 
 namespace MailCluster.Shared.Sieve.Syntax;
 
@@ -29,9 +28,14 @@ internal readonly record struct SieveToken(SieveTokenKind Kind, string Text, int
     };
 }
 
-/// <summary>Splits a script into the tokens of RFC 5228 §8.1. A bare line feed counts as CRLF.</summary>
+/// <summary>
+/// Splits a script into the tokens of RFC 5228 §8.1. A bare line feed counts as CRLF. Comments may be in any 8-bit
+/// encoding, as that grammar allows.
+/// </summary>
 internal sealed class SieveLexer
 {
+    private const string NotUtf8 = "The script is not valid UTF-8. Save it as UTF-8.";
+
     private readonly string _text;
     private int _at;
     private int _line = 1;
@@ -51,18 +55,6 @@ internal sealed class SieveLexer
         }
 
         source = Mime.HeaderSection.WithoutByteOrderMark(source);
-        if (!Utf8.IsValid(source))
-        {
-            var valid = 0;
-            while (Rune.DecodeFromUtf8(source[valid..], out _, out var length) == OperationStatus.Done)
-            {
-                valid += length;
-            }
-
-            throw new SieveException(
-                "The script is not valid UTF-8. Save it as UTF-8.", source[..valid].Count((byte)'\n') + 1);
-        }
-
         var text = Encoding.Latin1.GetString(source).Replace("\r\n", "\n", StringComparison.Ordinal);
         if (text.AsSpan().IndexOfAny('\0', '\r') is >= 0 and var bad)
         {
@@ -88,7 +80,7 @@ internal sealed class SieveLexer
         switch (_text[_at])
         {
             case '"':
-                return new(SieveTokenKind.String, ReadQuoted(), line);
+                return new(SieveTokenKind.String, InUtf8(ReadQuoted(), line), line);
             case >= '0' and <= '9':
                 return ReadNumber();
             case ':':
@@ -100,11 +92,24 @@ internal sealed class SieveLexer
 
         var name = ReadIdentifier();
         return name == "text" && Rest.StartsWith(':')
-            ? new(SieveTokenKind.String, ReadMultiLine(), line)
+            ? new(SieveTokenKind.String, InUtf8(ReadMultiLine(), line + 1), line)
             : new(SieveTokenKind.Identifier, name, line);
     }
 
     private ReadOnlySpan<char> Rest => _text.AsSpan(_at);
+
+    /// <param name="line">The line on which the text starts.</param>
+    private static string InUtf8(string raw, int line)
+    {
+        ReadOnlySpan<byte> bytes = Ascii.IsValid(raw) ? [] : Encoding.Latin1.GetBytes(raw);
+        var valid = 0;
+        while (Rune.DecodeFromUtf8(bytes[valid..], out _, out var length) == OperationStatus.Done)
+        {
+            valid += length;
+        }
+
+        return valid == bytes.Length ? raw : throw new SieveException(NotUtf8, line + bytes[..valid].Count((byte)'\n'));
+    }
 
     private void Advance(int length)
     {
@@ -160,6 +165,11 @@ internal sealed class SieveLexer
         }
 
         var letter = Rune.GetRuneAt(RawText.ToText(_text.Substring(_at, Math.Min(4, Rest.Length))), 0);
+        if (letter == Rune.ReplacementChar)
+        {
+            throw new SieveException(NotUtf8, _line);
+        }
+
         var shown = Rune.IsControl(letter) ? "" : $"{letter} ";
         var hint = letter.Value is '\'' or (>= 0x2018 and <= 0x201E) ? " Strings need straight double quotes." : "";
         throw new SieveException($"The character {shown}(U+{letter.Value:X4}) is not allowed here.{hint}", _line);

@@ -29,6 +29,9 @@ internal sealed record SieveNode(
     /// <summary>An error that "ihave" postponed until this node is reached (RFC 5463 §4).</summary>
     public string? Fault { get; init; }
 
+    /// <summary>The name that "foreverypart" gives to its loop, or that "break" refers to.</summary>
+    public string? LoopName => Tag("name")?.Value.First.Text;
+
     public SieveTag? Tag(string group)
     {
         foreach (var tag in Tags)

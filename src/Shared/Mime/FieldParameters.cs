@@ -1,15 +1,13 @@
 using System.Globalization;
 using System.Text;
-using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using System.Web;
-using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Messages;
+namespace MailCluster.Shared.Mime;
 
 /// <summary>Resolves the continuations and charsets of parameters (RFC 2231 §3, §4).</summary>
-internal static partial class FieldParameters
+internal static class FieldParameters
 {
     /// <summary>
     /// Returns names and values as raw text (<see cref="FieldText"/>). An extended value is converted to UTF-8 and
@@ -74,17 +72,16 @@ internal static partial class FieldParameters
         char.IsAsciiLetterOrDigit((char)each) || each is (byte)'.' or (byte)'-' or (byte)'_'
             ? ((char)each).ToString() : "%" + each.ToString("X2", CultureInfo.InvariantCulture)));
 
-    [GeneratedRegex(@"^([^*]+)\*(?:([0-9]{1,4})(\*?))?$")]
-    private static partial Regex StarredName();
-
     /// <param name="Number">Its position in the value; -1 for a plain parameter.</param>
     private readonly record struct Piece(string Name, int Number, bool IsExtended, string Value)
     {
-        public static Piece Of((string Name, string Value) parameter) =>
-            StarredName().Match(parameter.Name) is { Success: true, Groups: var groups }
-                ? new(
-                    groups[1].Value, groups[2].Success ? int.Parse(groups[2].Value, CultureInfo.InvariantCulture) : 0,
-                    parameter.Name.EndsWith('*'), parameter.Value)
-                : new(parameter.Name, -1, false, parameter.Value);
+        /// <summary>Reads "name*", "name*1" and "name*1*". Any other name is that of a plain parameter.</summary>
+        public static Piece Of((string Name, string Value) parameter) => parameter.Name.Split('*', 4) switch
+        {
+            [[_, ..] and var name, ""] => new(name, 0, true, parameter.Value),
+            [[_, ..] and var name, { Length: > 0 and <= 4 } digits, .. [] or [""]] when digits.All(char.IsAsciiDigit) =>
+                new(name, int.Parse(digits, CultureInfo.InvariantCulture), parameter.Name[^1] == '*', parameter.Value),
+            _ => new(parameter.Name, -1, false, parameter.Value),
+        };
     }
 }
