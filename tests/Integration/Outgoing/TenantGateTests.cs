@@ -202,7 +202,9 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Receiver old = fixture.Hosts.Listen(at);
         Api.AddDomain("moving.test");
         Node.Admin("relay", "set", "moving.test", at.ToString());
-        Node.Admin("alias", "add", "dan@moving.test", "dan@moving.test", "dan@far-moving.test");
+        using Workplace files = new();
+        Node.Admin(
+            "import", "aliases", files.Write("virtual", "dan@moving.test dan@moving.test, dan@far-moving.test\n"));
 
         Api.Receive("dan@moving.test", NodeApi.Letter(Stranger));
 
