@@ -343,7 +343,7 @@ public sealed class AccountDirectory : IDisposable
             { Elsewhere.Count: > 0 } or { Mailboxes.Count: > 0 } => new RecipientVerdict.Local([.. expansion.Mailboxes])
             {
                 Elsewhere = expansion.Elsewhere.Count == 0 ? [] : expansion.RemoteTargetsOf(origin),
-                Expansion = expansion.Result,
+                Expansion = expansion.Details,
             },
             { MetSuspended: true } => Disabled,
             _ => Unknown,

@@ -29,7 +29,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     public IReadOnlyList<Target> Elsewhere => _elsewhere;
 
     /// <summary>Null if the alias neither leaves its tenant nor names a mailbox with a tag.</summary>
-    public AliasResult? Result => _leavesTenant || _tagged is not null
+    public AliasResult? Details => _leavesTenant || _tagged is not null
         ? new(_leavesTenant, _tenants ?? [], _tagged ?? []) : null;
 
     public bool MetSuspended { get; set; }

@@ -89,6 +89,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.Receive("sales@tag.test", NodeApi.Letter(Stranger));
 
         Api.AwaitTrace("sales@tag.test", "filed into \"Orders\"");
+        Assert.Empty(Api.Mailbox("ann@tag.test"));
     }
 
     [Fact]
