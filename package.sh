@@ -8,8 +8,8 @@
 #   ./package.sh [FOLDER]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-export DOTNET_TieredPGO=0 # the compiler ends too soon to gain from profiling itself
+# shellcheck source=build-settings.sh
+source ./build-settings.sh
 
 case "${1:-}" in -h|--help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;; -*) echo "unknown option: $1" >&2; exit 2 ;; esac
 out=${1:-artifacts/packages}
@@ -27,7 +27,7 @@ quietly() { "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }; }
 
 rm -f "$out"/mailcluster-* "$out"/mailcluster_* "$out"/MailCluster.*.nupkg
 # A build by "pack" itself would replace the precompiled program in the build folder with the portable one.
-quietly dotnet build src/Frontend -c Release -v q -nodereuse:false
+quietly build_without_analyzers src/Frontend -v q
 quietly dotnet pack src/Frontend --no-build -c Release -v q -nodereuse:false -o "$out"
 quietly dotnet publish src/Frontend -c Release -v q -nodereuse:false -r "$runtime" --self-contained \
   -p:BuildProjectReferences=false -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"

@@ -4,9 +4,8 @@
 set -euo pipefail
 
 here="$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)"
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-# They take half of a build. The next build by hand runs them.
-without_analyzers=(-p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true)
+# shellcheck source=build-settings.sh
+source "$here/build-settings.sh"
 
 say() { printf '%s\n' "$*" >&2; }
 
@@ -16,11 +15,7 @@ if ! command -v dotnet >/dev/null || ! dotnet --list-sdks | grep -q '^10\.'; the
   exit 1
 fi
 
-say "Building ..."
-if ! log="$(dotnet build "$here/src/Frontend" -c Release -v q -nologo "${without_analyzers[@]}" 2>&1)"; then
-  say "$log"
-  exit 1
-fi
+build_program "$here"
 
 # The program looks for the runtime where the SDK may not be.
 if [ -z "${DOTNET_ROOT:-}" ]; then

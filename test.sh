@@ -7,10 +7,10 @@
 # Without options it runs the quick tier: unit tests, single-node integration tests, one kill -9 test and one
 # three-node test.
 #
-#   --full              run the quick tier and all slow groups
+#   --full              run the quick tier, the analyzers and all slow groups
 #   --group GROUP       run only this slow group, or "quick" for the integration tests of the quick tier
 #   --list-groups       print the names of the slow groups
-#   --only PROJECT      run all tests of one folder under tests/ (Shared.Tests, Integration, ...), or Lint
+#   --only PROJECT      run all tests of one folder under tests/ (Shared.Tests, Integration, ...), Lint or Analyzers
 #   --filter TEXT       run only the tests whose full name contains TEXT
 #   --fuzz-seconds N    fuzz each target for N seconds (default 1, and 3 in the group "fuzz")
 #   --seeds N           run only the cluster simulation, with N seeds (starting at S, or at 1)
@@ -22,13 +22,17 @@
 # Otherwise the command to install them is printed, and the tests that need them are skipped.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-export DOTNET_TieredPGO=0 # the compiler exits too soon to gain from profiling itself
+# shellcheck source=build-settings.sh
+source ./build-settings.sh
 
 projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Calendars.Tests Frontend.Tests Deployment)
-integration_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
-  objects tls load cluster failover upgrades packages)
+# Each of these lists runs in one process, so that classes of different groups can run side by side.
+feature_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
+  objects tls)
+cluster_groups=(cluster failover)
+release_groups=(upgrades packages)
+integration_groups=("${feature_groups[@]}" load "${cluster_groups[@]}" "${release_groups[@]}")
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
@@ -38,13 +42,14 @@ contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 suites=() build=1 seeds=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --full) suites+=("${projects[@]}" quick "${slow_groups[@]}") ;;
+    --full) suites+=("${projects[@]}" Analyzers quick "${slow_groups[@]}") ;;
     --group)
       contains "${2:-}" quick "${slow_groups[@]}" || refuse "--group needs one of: quick ${slow_groups[*]}"
       suites+=("$2"); shift ;;
     --list-groups) printf '%s\n' "${slow_groups[@]}"; exit 0 ;;
     --only)
-      contains "${2:-}" "${projects[@]}" Integration || refuse "--only needs one of: ${projects[*]} Integration"
+      contains "${2:-}" "${projects[@]}" Integration Analyzers ||
+        refuse "--only needs one of: ${projects[*]} Integration Analyzers"
       if [ "$2" = Integration ]; then suites+=(quick "${integration_groups[@]}"); else suites+=("$2"); fi
       shift ;;
     --filter) export FILTER=${2:?--filter needs a text}; shift ;;
@@ -63,9 +68,29 @@ done
 [ ${#suites[@]} -gt 0 ] || suites=("${projects[@]}" quick)
 
 if [ ${#seeds[@]} -gt 0 ]; then
-  [ -z "$build" ] || dotnet build tests/Simulation -c Release -v q -nodereuse:false || exit 1
-  DOTNET_TieredPGO=1 exec tests/Simulation/bin/Release/net10.0/MailCluster.Simulation "${seeds[@]}"
+  [ -z "$build" ] || build_without_analyzers tests/Simulation -v q || exit 1
+  exec tests/Simulation/bin/Release/net10.0/MailCluster.Simulation "${seeds[@]}"
 fi
+
+# selected NAME...: prints those of the names that this run includes.
+selected() {
+  local name
+  for name in "$@"; do
+    if contains "$name" "${suites[@]}"; then echo "$name"; fi
+  done | paste -sd+
+}
+
+# Only the integration tests start the program often enough to gain from compiling it ahead of time.
+build_tests() {
+  local target=MailCluster.sln options=()
+  [ -n "$(selected quick "${integration_groups[@]}")" ] || options=(-p:PublishReadyToRun=false)
+  if [ ${#suites[@]} -eq 1 ]; then
+    if contains "${suites[0]}" Lint Analyzers; then return 0; fi
+    if contains "${suites[0]}" "${projects[@]}"; then target=tests/${suites[0]}; fi
+  fi
+  echo "== build"
+  build_without_analyzers "$target" -v q "${options[@]}"
+}
 
 mkdir -p TestResults
 passed=0 failed=0 skipped=0
@@ -80,53 +105,66 @@ finish() {
 # Installing mostly waits for the network and the disk, so it runs beside the build.
 tests/install-tools.sh "${suites[@]}" &
 installing=$!
-[ -z "$build" ] || dotnet build MailCluster.sln -c Release -v q -nodereuse:false || failed=1
+[ -z "$build" ] || build_tests || failed=1
 wait "$installing"
 [ "$failed" -eq 0 ] || { echo "The build failed."; finish; }
 
-# These suites depend on no timer, so they run at low priority on the CPU time that the others leave idle.
-untimed=(Lint Tidy.Tests Shared.Tests Simulation seeds)
-foreground=() background=()
-for suite in "${suites[@]}"; do
-  echo "0 1 0" >"TestResults/$suite.counts" # a suite that does not finish has failed
-  if contains "$suite" "${untimed[@]}"; then background+=("$suite"); else foreground+=("$suite"); fi
+# A run is one suite, or several groups joined by "+". The background runs depend on no timer, so they get the CPU time
+# that the others leave idle.
+read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests Simulation | tr + ' ')"
+read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
+read -ra foreground <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
+  Frontend.Tests Deployment quick | tr + ' ') $(selected "${feature_groups[@]}") $(selected "${cluster_groups[@]}") \
+  $(selected load kubernetes fuzz | tr + ' ')"
+read -ra release <<<"$(selected "${release_groups[@]}")"
+runs=("${background[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
+for name in "${runs[@]}"; do
+  echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
+  : >"TestResults/$name.seconds"
 done
-[ ${#foreground[@]} -gt 0 ] || { foreground=("${background[@]}") background=(); }
 
 run() {
-  echo "== $1, $SECONDS s after the start"
-  tests/run-suite.sh "$1"
+  local name
+  for name in "$@"; do
+    echo "== $name, $SECONDS s after the start"
+    tests/run-suite.sh "$name"
+  done
 }
 
-# The last two groups test programs that the build of the solution does not make.
+# The release groups test programs that the build of the solution does not make.
 build_programs() {
   if contains upgrades "${suites[@]}"; then tests/Integration/build-old.sh || return; fi
   if contains packages "${suites[@]}"; then ./package.sh; fi
 }
 
-(
+# Gives the current subshell the lowest priority and more time. It gets a compiler server of its own, because that of the
+# first build has the normal priority.
+lower_priority() {
   renice -n 19 -p "$BASHPID" >/dev/null
-  for suite in "${background[@]}"; do run "$suite"; done
-  build_programs
-) >TestResults/background.log 2>&1 &
-background_job=$!
-
-wait_for_background() {
-  [ -n "$background_job" ] || return 0
-  wait "$background_job" || failed=$((failed + 1))
-  background_job=
-  cat TestResults/background.log
+  export SharedCompilationId=mailcluster-background TIME_LIMIT=4800
 }
 
-for suite in "${foreground[@]}"; do
-  if contains "$suite" upgrades packages; then wait_for_background; fi
-  run "$suite"
-done
-wait_for_background
+# wait_for JOB LOG
+wait_for() {
+  wait "$1" || failed=$((failed + 1))
+  cat "TestResults/$2.log"
+}
 
-for suite in "${suites[@]}"; do
-  read -r p f s <"TestResults/$suite.counts"
+{ lower_priority; build_programs; } >TestResults/programs.log 2>&1 &
+programs_job=$!
+{ lower_priority; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
+untimed_job=$!
+run "${foreground[@]}"
+wait_for "$programs_job" programs
+run "${release[@]}"
+wait_for "$untimed_job" untimed
+
+echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
+for name in "${runs[@]}"; do cat "TestResults/$name.seconds"; done | sort -rn | head -n 15
+for name in "${runs[@]}"; do
+  read -r p f s <"TestResults/$name.counts"
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
+  [ "$f" -eq 0 ] || echo "$name: $f failed"
 done
 echo "== finished after $SECONDS s"
 finish

@@ -1,15 +1,27 @@
 #!/usr/bin/env bash
 # Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
-# Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts.
+# Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, and the seconds of each class to TestResults/SUITE.seconds.
+# SUITE can be several groups of tests/Integration, joined by "+".
 #
-#   [FILTER=TEXT] [FUZZ_SECONDS=N] tests/run-suite.sh SUITE
+#   [FILTER=TEXT] [FUZZ_SECONDS=N] [TIME_LIMIT=SECONDS] tests/run-suite.sh SUITE
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
 suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
-time_limit=1800 # seconds after which a suite that hangs is stopped and counted as failed
+time_limit=${TIME_LIMIT:-2400} # seconds after which a suite that hangs is stopped and counted as failed
 passed=0 failed=0 skipped=0
+: >"$results.seconds"
+
+# Test processes spend much of their short lives in the JIT compiler. These settings save a fifth of their CPU time.
+# The numbers are hexadecimal.
+export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+case $suite in
+  load | *packages*) unset DOTNET_EnableWriteXorExecute ;; # these test the speed and the settings that are shipped
+  Actors.Tests) export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
+  [A-Z]* | seeds | fuzz) ;;
+  *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds
+esac
 
 # sum FILE ELEMENT ATTRIBUTE: adds up an attribute of all such elements in an XML result file.
 sum() {
@@ -17,9 +29,11 @@ sum() {
     awk '{ n += $1 } END { print n + 0 }'
 }
 
-print_slowest() {
-  grep -o '<test [^>]*' "$1" | sed -n 's/.* name="\([^"]*\)".* time="\([0-9.]*\)".*/\2 \1/p' |
-    awk '$1 >= 10' | sort -rn | head -12 | cut -c1-160
+seconds_by_class() {
+  grep -o '<test [^>]*' "$1" | awk '
+    function attribute(name) { match($0, " " name "=\"[^\"]*"); return substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3) }
+    { seconds[attribute("type")] += attribute("time") }
+    END { for (class in seconds) printf "%7.1f %s\n", seconds[class], class }' | sort -rn
 }
 
 # run_xunit PROJECT [ARGUMENT]...
@@ -44,7 +58,7 @@ run_xunit() {
       failed=1
     fi
   fi
-  print_slowest "$xml"
+  seconds_by_class "$xml" >>"$results.seconds"
 }
 
 # Akka's TestKit needs xunit 2, whose test projects are not programs.
@@ -79,7 +93,33 @@ run_lint() {
   fi
 }
 
+# The output goes to a directory of its own, because the other suites are using that of the first build.
+run_analyzers() {
+  if dotnet build MailCluster.sln -c Release -v q -nodereuse:false -m:1 --artifacts-path artifacts/analyzers \
+    -p:PublishReadyToRun=false; then
+    passed=1
+  else
+    failed=1
+  fi
+}
+
+run_groups() {
+  local group arguments=() counts=(0 0 0)
+  for group in ${suite//+/ }; do arguments+=(-trait "Group=$group"); done
+  if [[ $suite == *objects* ]]; then
+    run_xunit Actors.Tests -trait Group=objects
+    counts=("$passed" "$failed" "$skipped")
+  fi
+  # A checkout without history cannot build the released versions; build-old.sh has reported that.
+  [ -x artifacts/0.3.0/mailcluster ] || arguments+=(-class- '*.UpgradeTests')
+  [ -x artifacts/0.4.0/mailcluster ] || arguments+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
+  passed=0 failed=0 skipped=0
+  run_xunit Integration "${arguments[@]}"
+  passed=$((passed + counts[0])) failed=$((failed + counts[1])) skipped=$((skipped + counts[2]))
+}
+
 case $suite in
+  Analyzers) [ -n "$filter" ] || run_analyzers ;;
   Lint) [ -n "$filter" ] || run_lint ;;
   Shared.Fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
   fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
@@ -87,22 +127,11 @@ case $suite in
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
-  objects)
-    run_xunit Actors.Tests -trait Group=objects
-    suite_counts=("$passed" "$failed" "$skipped")
-    run_xunit Integration -trait Group=objects
-    passed=$((passed + suite_counts[0])) failed=$((failed + suite_counts[1])) skipped=$((skipped + suite_counts[2])) ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
   quick) run_xunit Integration -trait Group=quick -trait- Group=crashes ;; # a quick class may have slow crash tests
-  *)
-    # A checkout without history cannot build the released versions; build-old.sh has reported that.
-    old_missing=()
-    [ -x artifacts/0.3.0/mailcluster ] || old_missing+=(-class- '*.UpgradeTests')
-    [ -x artifacts/0.4.0/mailcluster ] ||
-      old_missing+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
-    run_xunit Integration -trait "Group=$suite" "${old_missing[@]}" ;;
+  *) run_groups ;;
 esac
 
 # A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
@@ -110,7 +139,7 @@ esac
 can_install() {
   case $suite in
     kubernetes) command -v micromamba >/dev/null ;;
-    objects | upgrades) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
+    *objects* | *upgrades*) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
     *) [ "$(id -u)" = 0 ] ;;
   esac
 }

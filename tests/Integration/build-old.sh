@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the released versions into artifacts/VERSION, once, for the tests of the group "upgrades".
 # A shallow clone or an export lacks their commits: then nothing is built, and that is no failure.
+# Each is kept in the user's cache by its commit, so that other checkouts need not build it again.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -8,17 +9,25 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 build() (
   target=$PWD/artifacts/$1 commit=$2
   [ ! -x "$target/mailcluster" ] || exit 0
-  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "Commit ${commit:0:7} is not in this checkout, so the upgrade from its program is not tested."
-    exit 0
+  cached=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/versions/$commit
+  source=$(mktemp -d)
+  trap 'rm -rf "$source" "$cached.$$" "$target.new"' EXIT
+  if [ ! -x "$cached/mailcluster" ]; then
+    if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+      echo "Commit ${commit:0:7} is not in this checkout, so the upgrade from its program is not tested."
+      exit 0
+    fi
+
+    # Outside of this tree, whose build settings would apply to it.
+    git archive "$commit" | tar -x -C "$source"
+    dotnet build "$source/src/Frontend" -c Release -v q -nodereuse:false -o "$cached.$$" \
+      -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
+    rm -rf "$cached"
+    mv "$cached.$$" "$cached"
   fi
 
-  # Outside of this tree, whose build settings would apply to it.
-  source=$(mktemp -d)
-  trap 'rm -rf "$source" "$target.new"' EXIT
-  git archive "$commit" | tar -x -C "$source"
-  dotnet build "$source/src/Frontend" -c Release -v q -nodereuse:false -o "$target.new" \
-    -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
+  mkdir -p artifacts
+  cp -a "$cached" "$target.new"
   rm -rf "$target"
   mv "$target.new" "$target"
 )

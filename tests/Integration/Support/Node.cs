@@ -43,7 +43,7 @@ internal sealed partial class Node : IDisposable
             RedirectStandardError = true,
             WorkingDirectory = settings.Workplace.Folder,
         };
-        // test.sh turns this off for the compiler, but a node must run with the shipped settings.
+        // run-suite.sh turns this off for the test process, but a node profiles itself as shipped.
         start.Environment.Remove("DOTNET_TieredPGO");
         foreach ((string name, string value) in settings.Environment)
         {
