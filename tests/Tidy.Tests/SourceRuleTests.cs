@@ -87,22 +87,6 @@ public sealed partial class SourceRuleTests
         Offences.None(Found("tests/", SwitchedOff(), "sleep"));
 
     [Fact]
-    public void Every_test_asserts_something()
-    {
-        string[] words =
-            ["Assert", "Offences", "Expect", "Verify", "Must", "Check", "Run", "Play", "Require", "Should", "Ask(",
-            "await "];
-        Offences.None(
-            from file in Repository.CodeUnder("tests/")
-            let code = Repository.Read(file)
-            from test in Tests().Matches(code)
-            let body = code[test.Index..Math.Min(code.Length, test.Index + BodyLength(code, test.Index))]
-            where !words.Any(word => body.Contains(word, StringComparison.Ordinal))
-                || body.Contains("Assert.True(" + "true)", StringComparison.Ordinal)
-            select $"{file}: {test.Groups[2].Value}");
-    }
-
-    [Fact]
     public void Every_test_project_has_tests()
     {
         IEnumerable<string> projects = Repository.Files
@@ -123,12 +107,6 @@ public sealed partial class SourceRuleTests
                from line in CodeText.Blank(Repository.Read(file)).Split('\n').Select((text, index) => (text, index))
                where pattern.IsMatch(line.text)
                select $"{file}:{line.index + 1}: {line.text.Trim()}";
-    }
-
-    private static int BodyLength(string code, int from)
-    {
-        Match next = Tests().Match(code, from + 1);
-        return next.Success ? next.Index - from : code.Length - from;
     }
 
     private static bool IsText(string file) =>

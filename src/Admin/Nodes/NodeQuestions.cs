@@ -106,6 +106,6 @@ internal sealed partial class NodeQuestions : IDisposable
         }
     }
 
-    [LoggerMessage(4300, LogLevel.Error, "Could not answer the question of another node.")]
+    [LoggerMessage(4310, LogLevel.Error, "Could not answer the question of another node.")]
     private static partial void AnswerFailed(ILogger log, Exception failure);
 }

@@ -126,8 +126,11 @@ public sealed class LinkTlsTests : IDisposable
             settings: "akka.remote { handshake-timeout = 200ms, dot-netty.tcp.connection-timeout = 200ms }");
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", one.Port, TestContext.Current.CancellationToken);
-        await client.GetStream().CopyToAsync(Stream.Null, TestContext.Current.CancellationToken)
+        var stream = client.GetStream();
+        await stream.CopyToAsync(Stream.Null, TestContext.Current.CancellationToken)
             .WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+
+        Assert.Equal(-1, stream.ReadByte());
     }
 
     [Fact]
