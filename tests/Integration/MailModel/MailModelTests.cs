@@ -1,0 +1,74 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Xunit;
+
+namespace MailCluster.Integration.MailModel;
+
+/// <summary>
+/// Generates hosts and traffic from seeds, plays them on a real node, and checks the result with
+/// <see cref="ModelOracle"/>. Every feature that sends mail belongs in this model. MAILCLUSTER_MODEL_SEEDS sets the
+/// number of seeds, and MAILCLUSTER_SEED the first one.
+/// </summary>
+[Trait("Group", "quick")]
+public sealed class MailModelTests
+{
+    private const int SeedsPerNode = 500;
+    private const int SeedsAtOnce = 12;
+
+    private readonly ConcurrentQueue<(ModelHost Host, Violation Violation)> _violations = [];
+    private readonly ConcurrentDictionary<string, int> _counts = [];
+
+    [Fact]
+    public async Task Generated_traffic_between_three_tenants_keeps_I9_and_I12_to_I14()
+    {
+        int? first = Number("MAILCLUSTER_SEED");
+        int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (first is null ? 100 : 1);
+        foreach (int[] batch in Enumerable.Range(first ?? 1, seeds).Chunk(SeedsPerNode))
+        {
+            await using ModelNode node = new();
+            ParallelOptions options = new() { MaxDegreeOfParallelism = SeedsAtOnce };
+            await Parallel.ForEachAsync(batch, options, (seed, _) => PlayAsync(node, seed));
+        }
+
+        string counts = string.Join(", ", _counts.OrderBy(count => count.Key, StringComparer.Ordinal));
+        TestContext.Current.TestOutputHelper?.WriteLine($"{seeds} seeds: {counts}");
+        Assert.True(_violations.IsEmpty, string.Join("\n\n", Report()));
+        // Most rules only forbid something, so they would also hold on a node that does nothing.
+        Assert.True(seeds < 100 || _counts.Values.All(count => count > 0), counts);
+    }
+
+    private static int? Number(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+        ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    private async ValueTask PlayAsync(ModelNode node, int seed)
+    {
+        Random random = new(seed);
+        ModelHost host = new(seed, random);
+        ModelResult result = await new ModelRun(node, host, random).PlayAsync();
+        foreach (Violation violation in new ModelOracle(host, result).Check())
+        {
+            _violations.Enqueue((host, violation));
+        }
+
+        Count("accepted", result.Messages.Count(message => message.Accepted.Count > 0));
+        Count("refused", result.Messages.Count(message => message.Accepted.Count == 0));
+        Count("stored", result.Stored.Count);
+        Count("sent", result.Sent.Count);
+        Count("queued", result.Queued.Count);
+        Count("rewritten", result.Sent.Count(mail => mail.Sender!.StartsWith("SRS", StringComparison.Ordinal)));
+        Count("replies", result.Sent.Count(mail => mail.Fields("Auto-Submitted").Any() && mail.Mentions("text-of-")));
+        Count("bounces", result.Sent.Count(mail => mail.Mentions("message/delivery-status")));
+        Count("bounces through SRS", result.Messages.Count(
+            message => message.SrsOwner is not null && result.Sent.Exists(mail => mail.IsCopyOf(message))));
+    }
+
+    private void Count(string what, int count) => _counts.AddOrUpdate(what, count, (_, sum) => sum + count);
+
+    /// <summary>Describes each broken rule by its lowest seed.</summary>
+    private IEnumerable<string> Report() =>
+        from found in _violations
+        group found by found.Violation.Rule into rule
+        let example = rule.MinBy(found => found.Host.Seed)
+        select $"BROKEN {rule.Key} ({rule.Count()} times), first with MAILCLUSTER_SEED={example.Host.Seed}\n"
+            + $"    {example.Violation.Detail}\n{example.Host}";
+}

@@ -1,0 +1,52 @@
+using System.Text.RegularExpressions;
+
+namespace MailCluster.Integration.MailModel;
+
+/// <summary>A message as a remote server received it, or as a mailbox holds it.</summary>
+/// <param name="Recipient">The address in RCPT, or the mailbox's.</param>
+/// <param name="Sender">The address in MAIL. It is null for a message in a mailbox.</param>
+internal sealed partial record SeenMail(string Recipient, string? Sender, string Text)
+{
+    public bool IsInInbox { get; init; }
+
+    /// <summary>The domains that have signed the message.</summary>
+    public IEnumerable<string> Signers =>
+        Fields("DKIM-Signature").Select(value => SigningDomain().Match(value).Groups[1].Value);
+
+    public string From => BareAddress().Match(Fields("From").FirstOrDefault() ?? "").Value;
+
+    public bool Mentions(string text) => Text.Contains(text, StringComparison.Ordinal);
+
+    /// <summary>Whether this is the message itself, and not a reply, notification or bounce that it caused.</summary>
+    public bool IsCopyOf(ModelMessage message) =>
+        Fields("Message-ID").Contains($"<{message.Token}@client.test>", StringComparer.Ordinal);
+
+    /// <summary>Returns the unfolded values of a header field, from the top.</summary>
+    public IEnumerable<string> Fields(string name) =>
+        from line in Folding().Replace(Text.ReplaceLineEndings("\n").Split("\n\n")[0], " ").Split('\n')
+        where line.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase)
+        select line[(name.Length + 1)..].Trim();
+
+    public override string ToString() =>
+        $"<{Sender}> to <{Recipient}>, From {From}, signed by [{string.Join(' ', Signers)}], "
+        + $"subject {Fields("Subject").FirstOrDefault()}";
+
+    [GeneratedRegex(@"\n[ \t]+")]
+    private static partial Regex Folding();
+
+    [GeneratedRegex(@"(?:^|;)\s*d=([^;\s]+)")]
+    private static partial Regex SigningDomain();
+
+    [GeneratedRegex(@"[^\s<>]+@[^\s<>]+")]
+    private static partial Regex BareAddress();
+}
+
+internal sealed record QueueEntry(
+    string Id, string Message, string Sender, string Recipient, string? LastError, string? Held);
+
+internal sealed record TraceEntry(string Event, string? Message, string? Mailbox, string? Recipient, string? Reason);
+
+/// <summary>Everything that can be seen from outside after the traffic of one seed.</summary>
+internal sealed record ModelResult(
+    List<ModelMessage> Messages, List<SeenMail> Sent, List<SeenMail> Stored, List<QueueEntry> Queued,
+    List<TraceEntry> Trace);

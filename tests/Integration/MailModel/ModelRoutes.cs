@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+
+namespace MailCluster.Integration.MailModel;
+
+/// <summary>A place that mail for an address can reach.</summary>
+/// <param name="Address">The address without quotes.</param>
+/// <param name="Forwarders">The tenants whose aliases, forwarding or scripts lead here. Empty if none does.</param>
+/// <param name="Mailbox">The user, or null for a remote server or relay host.</param>
+internal sealed record Destination(string Address, ImmutableList<ModelTenant> Forwarders, ModelUser? Mailbox = null)
+{
+    public bool IsRelayed { get; init; }
+
+    /// <summary>A script's redirect is part of the way here.</summary>
+    public bool IsRedirected { get; init; }
+}
+
+/// <summary>Routing and ownership as the manual describes them. It uses none of the product's code.</summary>
+internal sealed partial class ModelRoutes(ModelHost host)
+{
+    public static string DomainOf(string address) => address[(address.LastIndexOf('@') + 1)..];
+
+    /// <summary>Removes the quoting of RFC 5321 §4.1.2. Returns null if the address breaks that grammar.</summary>
+    public static string? Unquote(string address) => MailboxSyntax().Match(address) switch
+    {
+        { Success: false } => null,
+        var match when match.Groups["quoted"].Success =>
+            $"{QuotedPair().Replace(match.Groups["quoted"].Value, "$1")}@{DomainOf(address)}",
+        _ => address,
+    };
+
+    /// <summary>Follows aliases and forwarding.</summary>
+    public IEnumerable<Destination> Expand(string address) => Expand(Unquote(address)!, [], owner: null);
+
+    /// <summary>Follows aliases, forwarding, and the redirects of scripts.</summary>
+    public IEnumerable<Destination> Reach(string address) => Expand(address).SelectMany(found => Follow(found, []));
+
+    /// <summary>Forwarding and the aliases of other tenants neither give nor take the right to an address.</summary>
+    public bool MayUse(ModelUser user, string address) => address.Length == 0 || address == user.Grant
+        || Expand(address, [], user.Tenant).Any(found => found.Mailbox == user);
+
+    private IEnumerable<Destination> Follow(Destination found, ImmutableHashSet<ModelUser> visited)
+    {
+        if (found.Mailbox is not { } user || visited.Contains(user))
+        {
+            return [found];
+        }
+
+        List<string> targets = user.Tenant.HasArchive ? [user.Tenant.Archive] : [];
+        if (user.Script is ModelScript.Redirect or ModelScript.RedirectCopy)
+        {
+            targets.Add(user.ScriptAddress);
+        }
+
+        return targets.SelectMany(target => Expand(target, found.Forwarders.Add(user.Tenant), owner: null))
+            .SelectMany(next => Follow(next with { IsRedirected = true }, visited.Add(user))).Prepend(found);
+    }
+
+    /// <param name="owner">If set, only this tenant's aliases are followed, and no user's forwarding.</param>
+    private IEnumerable<Destination> Expand(string address, ImmutableList<ModelTenant> way, ModelTenant? owner)
+    {
+        string domain = DomainOf(address), local = address[..^(domain.Length + 1)], name = local.Split('+')[0];
+        if (host.TenantOfDomain(domain) is not { } tenant || (owner is not null && tenant != owner))
+        {
+            return [new(address, way)];
+        }
+
+        IEnumerable<Destination> Targets(IEnumerable<string> targets) => targets.SelectMany(target =>
+            target == $"{name}@{domain}"
+                ? [new Destination(target, way.Add(tenant)) { IsRelayed = true }]
+                : Expand(target, way.Add(tenant), owner));
+
+        if (domain == tenant.WildcardDomain)
+        {
+            return Targets([$"{local}@{tenant.WildcardTarget}"]);
+        }
+
+        if (tenant.Users.Find(user => user.Name == name) is { } user)
+        {
+            Destination mailbox = new(user.Address, way, user);
+            return owner is not null ? [mailbox]
+                : user.KeepsCopy ? Targets(user.Forwards).Append(mailbox) : Targets(user.Forwards);
+        }
+
+        if (tenant.Aliases.TryGetValue(name, out string[]? targets) || tenant.Aliases.TryGetValue("*", out targets))
+        {
+            return Targets(targets);
+        }
+
+        return tenant.HasRelayHost ? [new(address, way) { IsRelayed = true }] : [];
+    }
+
+    [GeneratedRegex("""
+        ^(?:"(?<quoted>(?:[^"\\]|\\.)*)"|[-\w!#$%&'*+/=?^`{|}~]+(?:\.[-\w!#$%&'*+/=?^`{|}~]+)*)@[-a-z0-9.]+$
+        """)]
+    private static partial Regex MailboxSyntax();
+
+    [GeneratedRegex(@"\\(.)")]
+    private static partial Regex QuotedPair();
+}
