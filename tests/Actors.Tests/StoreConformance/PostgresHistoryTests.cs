@@ -63,7 +63,7 @@ public sealed class PostgresHistoryTests : IDisposable
         await using var after = await OpenAsync(engine);
         var image = (await after.Mailboxes.LoadAsync(alice, Token))!;
         Assert.True(image.LastNumber.Value > given, $"{image.LastNumber.Value} <= {given}");
-        Assert.True(image.Folders[0].UidValidity.Value > 1);
+        Assert.True(image.Folders[0].UidValidity.Value > TimeProvider.System.GetUtcNow().ToUnixTimeSeconds());
         Assert.True(engine.Node.Incarnation.Value > 1_000_000);
         Assert.Equal((long[])[MessageNumber.First], await after.NumbersAsync(alice));
         await after.DeliverAsync(

@@ -2,6 +2,7 @@ using System.Text.Json;
 using MailCluster.Shared;
 using MailCluster.Storage;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -68,6 +69,27 @@ public sealed class SqliteHistoryTests : IDisposable
         Assert.NotEqual(memory, await File.ReadAllTextAsync(PositionPath, Token));
         await File.WriteAllTextAsync(PositionPath, memory, Token);
         await (await _engine.OpenAsync(TimeProvider.System)).DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Each_restore_of_one_backup_gives_a_higher_uidvalidity()
+    {
+        var alice = await FirstDayAsync();
+        var time = new VirtualTime();
+        List<long> given = [time.GetUtcNow().ToUnixTimeSeconds()];
+        Execute($"UPDATE folder SET uidvalidity = {given[0]}; UPDATE mailbox SET next_uidvalidity = {given[0] + 1};");
+        File.Copy(DatabasePath, _backup, overwrite: true);
+
+        for (var restore = 0; restore < 3; restore++)
+        {
+            File.Copy(_backup, DatabasePath, overwrite: true);
+            time.Now += TimeSpan.FromSeconds(1);
+            _ = SqliteMailStore.AcceptRestore(_engine.DataDirectory, time);
+            await using var store = await _engine.OpenAsync(TimeProvider.System);
+            given.Add((await store.Mailboxes.LoadAsync(alice, Token))!.Folders[0].UidValidity.Value);
+        }
+
+        Assert.Equal(given.Distinct().Order(), given);
     }
 
     [Fact]
