@@ -1,6 +1,6 @@
 apiVersion: v2
 name: mailcluster
-description: "Mail front-end for hosting providers: SMTP in, POP3 and IMAP out, a cluster on PostgreSQL"
+description: "Mail, filters and calendars for many tenants, as a cluster on PostgreSQL"
 type: application
 # Both are the version of the program (Directory.Build.props).
 version: 0.6.0

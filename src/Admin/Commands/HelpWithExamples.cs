@@ -4,7 +4,7 @@ using System.CommandLine.Invocation;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Prints the standard --help text, followed by the command's examples.</summary>
+/// <summary>Prints a command's --help text, followed by its examples.</summary>
 internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLineAction
 {
     public static void AddTo(RootCommand root)
@@ -20,8 +20,16 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
 
     public override int Invoke(ParseResult parseResult)
     {
-        var code = help.Invoke(parseResult);
-        var output = parseResult.InvocationConfiguration.Output;
+        var (code, output) = (0, parseResult.InvocationConfiguration.Output);
+        if (parseResult.CommandResult.Command is RootCommand root)
+        {
+            CommandOverview.Write(root, output);
+        }
+        else
+        {
+            code = help.Invoke(parseResult);
+        }
+
         output.WriteLine("Examples:");
         foreach (var example in CommandExamples.Of(parseResult.CommandResult.Command))
         {

@@ -77,7 +77,8 @@ internal static class CommandLine
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;
-        root = new AdminRootCommand("MailCluster: an SMTP, POP3 and IMAP server for one node or many", LoadSettings)
+        root = new AdminRootCommand(
+            "MailCluster: mail, filters and calendars for many tenants, on one node or a cluster", LoadSettings)
         {
             InitCommand.Make(terminal, TimeProvider.System),
             ServeCommand.Make(terminal),

@@ -32,6 +32,21 @@ public sealed class HelpTests
         });
     }
 
+    /// <summary>A new command must be added to CommandOverview.</summary>
+    [Fact]
+    public async Task The_overview_lists_every_command_once_under_a_heading()
+    {
+        var help = (await CommandRun.AsPersonAsync(null, "--help")).Output;
+
+        var groups = help.Split("\n\n").Skip(2)
+            .TakeWhile(static part => !part.StartsWith("Examples:", StringComparison.Ordinal))
+            .Select(static part => part.Split('\n')).ToArray();
+        Assert.All(groups, lines => Assert.EndsWith(":", lines[0], StringComparison.Ordinal));
+        Assert.Equal(
+            Root.Subcommands.Where(static one => !one.Hidden).Select(static one => one.Name).Order(),
+            groups.SelectMany(static lines => lines.Skip(1)).Select(static line => line.Trim().Split(' ')[0]).Order());
+    }
+
     [Fact]
     public void Every_command_and_option_is_described() =>
         Assert.Empty(

@@ -1,0 +1,44 @@
+using System.CommandLine;
+
+namespace MailCluster.Frontend.Commands;
+
+/// <summary>The help of the program itself, which lists its commands under headings.</summary>
+internal static class CommandOverview
+{
+    private static readonly (string Heading, string[] Commands)[] s_groups =
+    [
+        ("Set up and run", ["init", "serve", "doctor", "check-config", "cluster", "certificate"]),
+        ("Tenants and users", ["tenant", "domain", "user", "alias", "app-password", "directory", "quota", "search"]),
+        ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export"]),
+        ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine"]),
+        ("Reports", ["trace", "report", "activity", "usage", "totals", "audit"]),
+        ("Administrators", ["admin", "token", "second-factor"]),
+        ("Storage", ["backup", "restore", "restores", "store", "master-key"]),
+        ("Tools", ["conformance", "load", "version", "completion"]),
+    ];
+
+    public static void Write(RootCommand root, TextWriter output)
+    {
+        var commands = root.Subcommands.Where(static command => !command.Hidden)
+            .ToDictionary(static command => command.Name);
+        var width = commands.Keys.Max(static name => name.Length);
+        output.WriteLine(root.Description);
+        output.WriteLine();
+        output.WriteLine("Usage:");
+        output.WriteLine("  mailcluster COMMAND [options]");
+        output.WriteLine("  mailcluster [COMMAND] --help");
+        output.WriteLine("  mailcluster --version");
+        foreach (var (heading, names) in s_groups)
+        {
+            output.WriteLine();
+            output.WriteLine($"{heading}:");
+            foreach (var name in names)
+            {
+                // The command's own help has the sentences after the first.
+                output.WriteLine($"  {name.PadRight(width)}  {commands[name].Description!.Split(". ")[0]}");
+            }
+        }
+
+        output.WriteLine();
+    }
+}
