@@ -47,7 +47,7 @@ else
   manual=$root/usr/share/doc/mailcluster
   install -d "$manual/docs/decisions"
   install -m 0644 LICENSE "$manual/copyright"
-  install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md LICENSE "$manual"
+  install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$manual"
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
   install -m 0644 docs/*.md docs/*.png "$manual/docs"
   install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
