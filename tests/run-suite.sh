@@ -113,6 +113,7 @@ run_groups() {
   # A checkout without history cannot build the released versions; build-old.sh has reported that.
   [ -x artifacts/0.3.0/mailcluster ] || arguments+=(-class- '*.UpgradeTests')
   [ -x artifacts/0.4.0/mailcluster ] || arguments+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
+  [ -x artifacts/0.6.0/mailcluster ] || arguments+=(-class- '*.RollingUpgradeTests')
   passed=0 failed=0 skipped=0
   run_xunit Integration "${arguments[@]}"
   passed=$((passed + counts[0])) failed=$((failed + counts[1])) skipped=$((skipped + counts[2]))
