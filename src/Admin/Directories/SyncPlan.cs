@@ -144,8 +144,8 @@ internal sealed class SyncPlan
 
             // A user whose entry has lost its id is still in the directory, and keeps getting mail.
             person.IsUnusable = true;
-            if (person.Entry.Key.Length == 0 && _holders.GetValueOrDefault(person.Candidates[0]) is { Key: { } } user
-                && !_entries.ContainsKey(user.Id))
+            if (person.Entry.Key.Length == 0 && _holders.GetValueOrDefault(person.Candidates[0])
+                is { Key: { }, IsSuspendedBySync: false } user && !_entries.ContainsKey(user.Id))
             {
                 Pair(person, user);
             }
@@ -289,12 +289,15 @@ internal sealed class SyncPlan
                 continue;
             }
 
-            _ = kept.Add(address);
             if (person.User is null)
             {
+                // An alias that has this address now must give way to the new user.
                 added[address] = target;
+                continue;
             }
-            else if (IsStored(address, [target]))
+
+            _ = kept.Add(address);
+            if (IsStored(address, [target]))
             {
                 continue;
             }

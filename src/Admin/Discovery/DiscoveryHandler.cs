@@ -137,13 +137,27 @@ internal sealed class DiscoveryHandler(
         return null;
     }
 
-    /// <summary>Aliases and tagged addresses cannot log in.</summary>
-    private async Task<ClientAddress> WithLoginAsync(ClientAddress address, CancellationToken cancellationToken) =>
-        endpoints.ResolvesAliases
-        && await accounts.FindOwnerAsync(address.Address, cancellationToken) is { Suspended: false } owner
-        && await accounts.FindLoginAsync(address.Address, cancellationToken) is null
-        && ClientAddress.Parse(owner.Address) is { } login
-            ? address with { Login = login.Address } : address;
+    /// <summary>
+    /// Aliases and tagged addresses cannot log in. A tag is removed from unknown names too, so that the answer does not
+    /// show whether a user exists.
+    /// </summary>
+    private async Task<ClientAddress> WithLoginAsync(ClientAddress address, CancellationToken cancellationToken)
+    {
+        var text = address.Address;
+        if (!endpoints.ResolvesAliases || await accounts.FindLoginAsync(text, cancellationToken) is not null)
+        {
+            return address;
+        }
+
+        var at = text.LastIndexOf('@');
+        var untagged = text[0] != '"' && text.IndexOf('+', 0, at) is > 0 and var tag ? text[..tag] + text[at..] : text;
+        return address with
+        {
+            Login = await accounts.FindOwnerAsync(text, cancellationToken) is { Suspended: false } owner
+                && owner.Id != (await accounts.FindLoginAsync(untagged, cancellationToken))?.Id
+                && ClientAddress.Parse(owner.Address) is { } login ? login.Address : untagged,
+        };
+    }
 
     private async Task<IResult> ProfileAsync(HttpRequest request, CancellationToken cancellationToken)
     {

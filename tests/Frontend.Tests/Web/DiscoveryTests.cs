@@ -78,6 +78,7 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
     [InlineData("help@names.test", "postmaster@names.test")]
     [InlineData("desk+x@names.test", "postmaster@names.test")]
     [InlineData("postmaster+x@names.test", "postmaster@names.test")]
+    [InlineData("unknown+x@names.test", "unknown@names.test")]
     [InlineData("postmaster@twin.test", null)]
     [InlineData("help@twin.test", "postmaster@names.test")]
     [InlineData("team@names.test", null)]
