@@ -46,6 +46,7 @@ public sealed class ElsewhereRows(
             static target => target.Address, static target => new OtherRecipient(target.ForwardedBy ?? target.Address));
         foreach (var (to, target) in envelope.Recipients
             .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
+            .OrderBy(static copy => copy.Target.Route.HasCopy) // if it fails, the user without a copy needs it
             .DistinctBy(static copy => copy.Target.Address)
             .OrderBy(static copy => copy.Target.Queue.Domain, StringComparer.Ordinal)
             .ThenBy(static copy => TenantRows.Utf8Level(copy.Target.Address)))

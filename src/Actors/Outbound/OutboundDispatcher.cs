@@ -161,7 +161,12 @@ internal sealed class OutboundDispatcher(
         try
         {
             var (sender, clearance) = (rows[0].Envelope.Sender, await senders.ClearanceOfAsync(rows[0]));
-            if (clearance is { RewritesSender: true } && rows[0].Remote!.ForwardedBy is { } alias)
+            if (clearance?.Route.Kind == RouteKind.Return)
+            {
+                // Anybody can write a report, so it must not pass SPF for the domain of the SRS address.
+                sender = "";
+            }
+            else if (clearance is { RewritesSender: true } && rows[0].Remote!.ForwardedBy is { } alias)
             {
                 // The stored sender is not rewritten, so our own bounces go straight to the original address.
                 sender = await senders.RewriteAsync(
@@ -169,7 +174,8 @@ internal sealed class OutboundDispatcher(
             }
 
             end = await transport.SendAsync(TransferOf(queue, rows, sender, clearance), leaving);
-            if (sender != rows[0].Envelope.Sender && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
+            if (sender.Length > 0 && sender != rows[0].Envelope.Sender
+                && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
             {
                 end = await transport.SendAsync(TransferOf(queue, rows, shorter, clearance), leaving);
             }

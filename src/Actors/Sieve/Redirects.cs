@@ -104,8 +104,11 @@ internal sealed class Redirects(
             return target with { ForwardedBy = user.Address, Queue = queue, Route = route };
         }
 
-        return target.Route.Tenant == user.Tenant && target.Route.User == default
-            ? target with { Route = route } : target;
+        // The alias of another tenant uses that tenant's budget, even if one of its own users wrote the message.
+        return target.Route.User != default ? target
+            : target.Route.Tenant == user.Tenant ? target with { Route = route }
+            : target.Route.Kind != RouteKind.Forward ? target
+            : target with { Route = target.Route with { Kind = RouteKind.TenantRedirect } };
     }
 
     private async ValueTask AddCopiesAsync(

@@ -82,7 +82,7 @@ internal sealed record Clearance
 
         // A DSN is queued under a tenant, but its From address is the postmaster of this server.
         var signer = origin.Kind == OriginKind.Report ? default : origin.Tenant;
-        var own = origin.Kind == OriginKind.User ? ChargeOf(origin) : default;
+        var own = ChargeOf(origin);
         var isFromInside = origin.Tenant == route.Tenant && origin.Tenant == queue;
         switch (route.Kind)
         {
@@ -94,9 +94,11 @@ internal sealed record Clearance
             case RouteKind.RelayHost:
                 return new(route, false, SignatureKind.None, default, PoolKind.None, own);
             case RouteKind.ForwardToRelayHost:
-                return new(
-                    route, false, signature, signer, PoolKind.Forward,
-                    isFromInside && route.User == default ? own : default);
+                // Only mail from outside is unlimited. A user could otherwise send through the own redirect.
+                var relayed = origin.Kind != OriginKind.User ? default
+                    : isFromInside && route.User == default ? own
+                    : new Charge(ChargeKind.BudgetOrDelay, route.Tenant, route.User);
+                return new(route, false, signature, signer, PoolKind.Forward, relayed);
             case RouteKind.Forward or RouteKind.TenantRedirect:
                 var keepsSender = isFromInside && origin.Sender == AddressProof.Login;
 

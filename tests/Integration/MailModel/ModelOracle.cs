@@ -98,6 +98,11 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         }
 
         Destination[] ways = [.. reach.Where(found => found.Address == recipient)];
+        if (IsKeptForward(message, mail, reach))
+        {
+            return;
+        }
+
         Require(ways.Length > 0, "I9: a copy goes only where its recipients lead", mail);
         Require(!mail.Mentions(ModelMessage.ForgedResult), "I12: results in our name are removed", mail);
         if (mail.Sender is null)
@@ -109,6 +114,12 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
             CheckSentCopy(message, mail, mail.Sender, ways);
         }
     }
+
+    /// <summary>A forward that can be neither delivered nor bounced is kept as junk by its user (I13).</summary>
+    private bool IsKeptForward(ModelMessage message, SeenMail mail, Destination[] reach) =>
+        mail is { Sender: null, IsInInbox: false } && (message.FailsSpf || message.Sender.Length == 0)
+        && reach.Any(found => found.Mailbox is null && found.LastUser?.Address == mail.Recipient
+            && (found.Address == host.UnknownAddress || message.ForgesDeliveredTo));
 
     private void CheckSuspensions(ModelMessage message, SeenMail mail)
     {
@@ -187,7 +198,10 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
     {
         Destination[] back = message.Sender.Length == 0 ? [] : [.. _routes.Reach(message.Sender)];
         Require(
-            back.Any(found => found.Address == mail.Recipient) || reach.Concat(back).Any(found =>
+            back.Any(found => found.Address == mail.Recipient
+                || (mail.Sender is null && found.Address == host.UnknownAddress
+                    && found.LastUser?.Address == mail.Recipient))
+            || reach.Concat(back).Any(found =>
                 found.Mailbox is { Script: ModelScript.Notify } user && user.FarAddress == mail.Recipient),
             "I9: a reply or bounce goes only to the sender", mail);
         Require(!message.FailsSpf || mail.Recipient != message.Sender, "I13: no backscatter", mail);

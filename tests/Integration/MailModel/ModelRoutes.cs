@@ -11,6 +11,9 @@ internal sealed record Destination(string Address, ImmutableList<ModelTenant> Fo
 {
     public bool IsRelayed { get; init; }
 
+    /// <summary>The last user whose forwarding or redirect leads here.</summary>
+    public ModelUser? LastUser { get; init; }
+
     /// <summary>A script's redirect is part of the way here.</summary>
     public bool IsRedirected { get; init; }
 }
@@ -53,7 +56,9 @@ internal sealed partial class ModelRoutes(ModelHost host)
         }
 
         return targets.SelectMany(target => Expand(target, found.Forwarders.Add(user.Tenant), owner: null))
-            .SelectMany(next => Follow(next with { IsRedirected = true }, visited.Add(user))).Prepend(found);
+            .SelectMany(next => Follow(
+                next with { IsRedirected = true, LastUser = next.LastUser ?? user }, visited.Add(user)))
+            .Prepend(found);
     }
 
     /// <param name="owner">If set, only this tenant's aliases are followed, and no user's forwarding.</param>
@@ -78,8 +83,9 @@ internal sealed partial class ModelRoutes(ModelHost host)
         if (tenant.Users.Find(user => user.Name == name) is { } user)
         {
             Destination mailbox = new(user.Address, way, user);
-            return owner is not null ? [mailbox]
-                : user.KeepsCopy ? Targets(user.Forwards).Append(mailbox) : Targets(user.Forwards);
+            IEnumerable<Destination> forwards =
+                Targets(user.Forwards).Select(found => found with { LastUser = found.LastUser ?? user });
+            return owner is not null ? [mailbox] : user.KeepsCopy ? forwards.Append(mailbox) : forwards;
         }
 
         if (tenant.Aliases.TryGetValue(name, out string[]? targets) || tenant.Aliases.TryGetValue("*", out targets))

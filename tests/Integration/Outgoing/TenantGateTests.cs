@@ -120,6 +120,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         const string Report = "Content-Type: multipart/report; report-type=delivery-status\r\n";
         Assert.Equal("250", Send(stranger, Stranger, address, header: Report));
         Until.True(() => back.Taken.Length == 2, "both reports are passed on");
+        Assert.All(back.Taken, report => Assert.Equal("", report.Sender));
         Node.Admin("tenant", "suspend", "srs.test");
         Assert.Equal("550", Rcpt(stranger, "", address));
     }

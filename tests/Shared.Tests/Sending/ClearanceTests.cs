@@ -79,6 +79,17 @@ public sealed class ClearanceTests
     }
 
     [Fact]
+    public void Redirects_and_replies_that_a_user_causes_are_counted_also_for_a_relay_host()
+    {
+        var reply = MailOrigin.Generated(OriginKind.Reply, A, Ann);
+        var redirected = new MailRoute(RouteKind.ForwardToRelayHost, A, Ann);
+
+        Assert.Equal(new(ChargeKind.BudgetOrDrop, A, Ann), ChargeOf(reply, new(RouteKind.RelayHost)));
+        Assert.Equal(new(ChargeKind.BudgetOrDelay, A, Ann), ChargeOf(Honest, redirected));
+        Assert.Equal(default, ChargeOf(Verified, redirected));
+    }
+
+    [Fact]
     public void The_mail_of_a_user_changes_tenant_only_with_both_addresses_proved()
     {
         Assert.All([Honest, MailOrigin.Host, MailOrigin.Unchecked], one => Assert.True(Clearance.MayChangeTenant(one)));
