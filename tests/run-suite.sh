@@ -10,6 +10,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
 time_limit=${TIME_LIMIT:-2400} # seconds after which a suite that hangs is stopped and counted as failed
+[[ $suite != *+* ]] || time_limit=${TIME_LIMIT:-3600}
 passed=0 failed=0 skipped=0
 : >"$results.seconds"
 

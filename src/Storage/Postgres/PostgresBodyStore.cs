@@ -237,12 +237,14 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
 
         var at = piece.Offset + taken;
         var rest = piece.Destination.Slice(taken, (int)Math.Clamp(octets - at, 0, piece.Destination.Length - taken));
-        if (!rest.IsEmpty)
+        if (!rest.IsEmpty && chunks == 0)
         {
-            await (chunks == 0
-                ? ReadTailsAsync(connection, [piece with { Offset = at, Destination = rest }], cancellationToken)
-                : ReadChunksAsync(connection, [(piece.Body, at - head, rest)], cancellationToken))
+            await ReadTailsAsync(connection, [piece with { Offset = at, Destination = rest }], cancellationToken)
                 .ConfigureAwait(false);
+        }
+        else if (!rest.IsEmpty)
+        {
+            await ReadChunksAsync(connection, [(piece.Body, at - head, rest)], cancellationToken).ConfigureAwait(false);
         }
 
         return taken + rest.Length;

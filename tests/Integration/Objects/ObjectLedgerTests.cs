@@ -40,8 +40,14 @@ public sealed class ObjectLedgerTests(ITestOutputHelper output)
         cluster.WaitUntilBalanced();
         cluster.WaitUntilDelivered();
         Until.True(
-            () => Count("body WHERE octets > 65536 AND (object IS NULL OR object LIKE 'db/%')") == 0,
+            () => Count(
+                "body WHERE octets > 65536 AND (object IS NULL OR object LIKE 'db/%') "
+                + "AND id NOT IN (SELECT body FROM body_tail)") == 0,
             "every large body is an object", TimeSpan.FromMinutes(3));
+
+        // The body of a local copy holds only its first fields, and continues in the shared one.
+        Assert.Equal(
+            0, Count("body JOIN body_tail ON body_tail.body = body.id WHERE chunks <> 0 OR length(head) > 1024"));
         ledger.AssertKept(cluster[2], Users);
         JsonElement audit = Bucket.Json(cluster[2], "store", "audit");
         Assert.Equal(0, audit.GetProperty("findings").GetArrayLength());
