@@ -69,7 +69,8 @@ internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore s
         caller, scope, "sieve.put", name,
         (owner, audit) =>
         {
-            var content = script.Bytes ?? Encoding.UTF8.GetBytes(script.Content);
+            // The generated serializer writes a null array as an empty string.
+            var content = script.Bytes is [_, ..] bytes ? bytes : Encoding.UTF8.GetBytes(script.Content);
             audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
             return script is { Unchecked: true, Activate: false }
                 ? scripts.PutInactiveAsync(owner, name, content, cancellationToken)
