@@ -98,7 +98,7 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         }
 
         Destination[] ways = [.. reach.Where(found => found.Address == recipient)];
-        if (IsKeptForward(message, mail, reach))
+        if (ways.Length == 0 && IsKeptForward(message, mail, reach))
         {
             return;
         }
@@ -115,9 +115,9 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         }
     }
 
-    /// <summary>A forward that can be neither delivered nor bounced is kept as junk by its user (I13).</summary>
+    /// <summary>A forward that can be neither delivered nor bounced is kept in its user's mailbox (I13).</summary>
     private bool IsKeptForward(ModelMessage message, SeenMail mail, Destination[] reach) =>
-        mail is { Sender: null, IsInInbox: false } && (message.FailsSpf || message.Sender.Length == 0)
+        mail.Sender is null && (message.FailsSpf || message.Sender.Length == 0)
         && reach.Any(found => found.Mailbox is null && found.LastUser?.Address == mail.Recipient
             && (found.Address == host.UnknownAddress || message.ForgesDeliveredTo));
 

@@ -40,6 +40,11 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         {
             stored.AddRange(await ReadMailboxesAsync(tenant));
             trace.AddRange(await node.ListAsync<TraceEntry>($"trace?tenant={tenant.Domain}"));
+            if (tenant.WildcardTarget is null)
+            {
+                // The domain is not hosted, so mail for it is remote mail.
+                trace.AddRange(await node.ListAsync<TraceEntry>($"trace?address={tenant.WildcardDomain}"));
+            }
         }
 
         // A short queue keeps the polls of the other runs cheap.
