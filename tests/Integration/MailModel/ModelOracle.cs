@@ -117,9 +117,15 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
 
     /// <summary>A forward that can be neither delivered nor bounced is kept in its user's mailbox (I13).</summary>
     private bool IsKeptForward(ModelMessage message, SeenMail mail, Destination[] reach) =>
-        mail.Sender is null && (message.FailsSpf || message.Sender.Length == 0)
+        mail.Sender is null && (message.FailsSpf || message.Sender.Length == 0 || HasUnreachableSender(message))
         && reach.Any(found => found.Mailbox is null && found.LastUser?.Address == mail.Recipient
             && (found.Address == host.UnknownAddress || message.ForgesDeliveredTo));
+
+    private bool HasUnreachableSender(ModelMessage message) =>
+        !_routes.Expand(message.Sender).Any()
+        || _routes.Expand(message.Sender).Any(found => found.Mailbox?.Blocks is not null)
+        || (message.IsSecondRound && host.TenantOfDomain(ModelRoutes.DomainOf(message.Sender)) is not null
+            && host.Users.Any(user => IsSuspended(message, user)));
 
     private void CheckSuspensions(ModelMessage message, SeenMail mail)
     {
