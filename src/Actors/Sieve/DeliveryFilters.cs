@@ -77,15 +77,20 @@ internal sealed class DeliveryFilters(
                 decision ??= new();
                 var recipients = envelope.Recipients.Where(to => to.Mailboxes.Contains(id))
                     .Select(static to => TraceHeaders.AddressOf(to.Path)).Distinct().Take(2).ToList();
-
-                // The spool runs the scripts for each of several recipients, and merges the results.
-                if (recipients is not [var recipient] || decision.Reports.Count == MailboxesMax
+                if (decision.Reports.Count == MailboxesMax
                     || (accepted.Chunks > 0 && !FilteredMessage.HasHeader(accepted.Head.Span)))
                 {
                     return FilterDecision.ToSpool;
                 }
 
                 message ??= FilteredMessage.Of(command, accepted.Head, TraceHeaders.AddressOf(envelope.From), content);
+                if (recipients is not [var recipient])
+                {
+                    // The spool runs the scripts for each of several recipients, and merges the results.
+                    return mailboxes.Length == 1 && await RefusalOfAllAsync(envelope, mailbox, message) is { } shared
+                        ? new() { Refusal = shared } : FilterDecision.ToSpool;
+                }
+
                 var tagged = envelope.Recipients.First(to => to.Mailboxes.Contains(id)).Expansion?.TaggedAddressOf(id);
                 var result = await runner.RunAsync(
                     mailbox, message.Under(tagged), recipient, isAlone ? RunEffort.Thorough : RunEffort.Quick);
@@ -121,6 +126,34 @@ internal sealed class DeliveryFilters(
         {
             metrics.Count(report);
         }
+    }
+
+    /// <summary>Returns the reply if the scripts of the only mailbox reject the message for every recipient.</summary>
+    private async ValueTask<SmtpReply?> RefusalOfAllAsync(
+        SmtpTransaction envelope, FilteredMailbox mailbox, FilteredMessage message)
+    {
+        if (!envelope.Refused.IsEmpty || envelope.Recipients.Length > MailboxesMax)
+        {
+            return null;
+        }
+
+        SmtpReply? refusal = null;
+        foreach (var to in envelope.Recipients)
+        {
+            var result = await runner.RunAsync(
+                mailbox, message.Under(to.Expansion?.TaggedAddressOf(mailbox.Id)), TraceHeaders.AddressOf(to.Path),
+                RunEffort.Quick);
+            if (!to.Elsewhere.IsEmpty || result is not { Actions: [SieveAction.Reject reject] }
+                || ReplyOf(reject) is not { } reply)
+            {
+                return null;
+            }
+
+            refusal ??= reply;
+        }
+
+        metrics.Count(SieveEffect.Rejected);
+        return refusal;
     }
 
     /// <summary>Returns null if the reason does not fit into a reply and must not be altered (RFC 5429 §2.2).</summary>
