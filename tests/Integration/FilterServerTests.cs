@@ -8,8 +8,10 @@ namespace MailCluster.Integration;
 
 /// <summary>
 /// Runs real mail filters against a real node. They share a private network namespace, because rspamd would otherwise
-/// query the public DNS.
+/// query the public DNS. They run alone, because rspamd compiles its patterns at each start, which takes more than a
+/// minute on a busy machine.
 /// </summary>
+[Collection(nameof(Alone))]
 [Trait("Group", "filters")]
 public sealed class FilterServerTests : IDisposable
 {
