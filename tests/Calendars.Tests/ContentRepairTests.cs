@@ -57,7 +57,7 @@ public sealed class ContentRepairTests
     [InlineData(Start + "|just text")]
     [InlineData(Start + "|BEGIN:VALARM")]
     [InlineData(Start + "|END:VEVENT")]
-    public void What_an_import_skips_is_not_repaired(string lines) =>
+    public void Input_that_an_import_skips_is_not_repaired(string lines) =>
         Assert.Null(ContentRepair.Calendar(Calendar(Event(lines)), null));
 
     [Theory]
