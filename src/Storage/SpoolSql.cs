@@ -1,3 +1,6 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
 namespace MailCluster.Storage;
 
 /// <summary>Spool queries that work on both engines.</summary>
@@ -19,6 +22,25 @@ internal static class SpoolSql
         Rows + "WHERE local = TRUE AND shard = $1 AND mailbox = $2 AND next_attempt <= $3 "
         + "ORDER BY next_attempt, id LIMIT $4";
 
-    /// <summary>Selects when the oldest local row that is due before $1 was queued, or NULL if there is none.</summary>
-    public const string FindOldest = "SELECT min(queued) FROM spool WHERE local = TRUE AND next_attempt < $1";
+    /// <summary>Selects when the oldest local row that is still retried was queued.</summary>
+    public const string FindOldest = $"SELECT queued FROM spool WHERE {Retried} ORDER BY queued LIMIT 1";
+
+    /// <summary>Selects the mailboxes of at most $2 local rows that are due at the time $1.</summary>
+    public const string ListDueMailboxes =
+        $"SELECT mailbox FROM spool WHERE {Retried} AND next_attempt <= $1 ORDER BY next_attempt LIMIT $2";
+
+    /// <summary>It must be written exactly as in the partial indexes.</summary>
+    private const string Retried = "local AND next_attempt + 0 < 253402300799999";
+
+    /// <summary>
+    /// Finds all mailboxes with due rows without reading a deferred row. Returns null if more rows than the limit are
+    /// due. The caller then goes from mailbox to mailbox, so that the backlog of one cannot hide the others.
+    /// </summary>
+    public static async ValueTask<SpoolMailboxes?> TryListAllDueAsync(ISqlSession session, long now, int limit)
+    {
+        var due = await session.ListAsync(ListDueMailboxes, static row => new MailboxId(row.Number(0)), now, limit + 1L)
+            .ConfigureAwait(false);
+        return due.Length > limit ? null
+            : new SpoolMailboxes([.. due.Distinct().OrderBy(static mailbox => (mailbox.Shard, mailbox.Value))], null);
+    }
 }

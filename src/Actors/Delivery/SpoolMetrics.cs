@@ -62,8 +62,7 @@ public sealed class SpoolMetrics
     {
         _meter.CreateObservableGauge(
             "mailcluster.spool.length", length, "{message}",
-            "Spooled message copies that are not in their mailbox yet, including those that are no longer retried. "
-                + "In a cluster, a number above 10,000 is an estimate.");
+            "Spooled message copies that are not in their mailbox yet, including those that are no longer retried.");
         _meter.CreateObservableGauge(
             "mailcluster.spool.waiters", waiters, "{session}", "Sessions that wait for a delivery from the spool.");
         _meter.CreateObservableGauge(

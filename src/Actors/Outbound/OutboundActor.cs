@@ -236,6 +236,14 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
             }
         }
 
+        // A later scan finds what is due later. Only if much is due soon is it cheaper to go from queue to queue.
+        if (from is null && _parts.Store is IUpcomingQueues store && await store.ListUpcomingAsync(
+            _parts.Time.GetUtcNow() + (_parts.Options.LookInterval * 2), LookPageMax, CancellationToken.None)
+            is { Length: < LookPageMax } upcoming)
+        {
+            return new([.. troubles], upcoming, null);
+        }
+
         var queues = await _parts.Store.ListQueuesAsync(from, LookPageMax, CancellationToken.None);
         return new([.. troubles], queues, queues.Length < LookPageMax ? null : queues[^1].Queue);
     }

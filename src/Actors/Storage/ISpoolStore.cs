@@ -45,7 +45,8 @@ public interface ISpoolStore
 
     /// <summary>
     /// Examines the next <paramref name="limit"/> mailboxes that have spool rows, starting at <paramref name="from"/>,
-    /// or at the beginning if that is null. The cost does not depend on the number of rows per mailbox.
+    /// or at the beginning if that is null. The cost does not depend on the number of rows per mailbox. If few rows
+    /// are due, a store may return all their mailboxes as the only page.
     /// </summary>
     ValueTask<SpoolMailboxes> ListMailboxesAsync(
         MailboxId? from, DateTimeOffset now, int limit, CancellationToken cancellationToken);

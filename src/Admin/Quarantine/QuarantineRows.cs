@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Policy;
@@ -19,8 +18,6 @@ internal sealed class QuarantineRows(
     QuarantineStore store, ISpoolStore spool, Spool delivery, ICommitter committer, HeldJunkOptions options,
     QuarantineSize size, PolicyMetrics metrics, MailTrace trace, TimeProvider time)
 {
-    private ConcurrentDictionary<TenantId, long> _entries = new();
-
     /// <summary>Returns the form in which a junk row is stored in the quarantine.</summary>
     public static SpoolRow Parked(SpoolRow row, TenantId tenant) => row with
     {
@@ -35,7 +32,7 @@ internal sealed class QuarantineRows(
     public async ValueTask<TimeSpan?> FindRoomAsync(TenantId tenant, CancellationToken cancellationToken)
     {
         var keepFor = await store.FindKeepForAsync(tenant, cancellationToken);
-        if (keepFor is null || _entries.GetValueOrDefault(tenant) < options.QuarantinedPerTenantMax)
+        if (keepFor is null || !await store.IsFullAsync(tenant, options.QuarantinedPerTenantMax, cancellationToken))
         {
             return keepFor;
         }
@@ -56,7 +53,7 @@ internal sealed class QuarantineRows(
 
         foreach (var entry in entries)
         {
-            Count(entry.Tenant, 1);
+            size.Add(1);
             SpoolSender.Trace(trace, entry.Row, TraceKind.Waiting, $"quarantined: {entry.Reason}", source);
         }
 
@@ -117,26 +114,16 @@ internal sealed class QuarantineRows(
         return true;
     }
 
-    /// <summary>Reads the counts again, which other nodes change too.</summary>
-    public async Task RecountAsync(CancellationToken cancellationToken)
-    {
-        var counts = await store.CountAsync(cancellationToken);
-        _entries = new(counts.Select(static count => KeyValuePair.Create(count.Tenant, count.Entries)));
-        size.Rows = counts.Sum(static count => count.Entries);
-    }
+    /// <summary>Reads the size again, which other nodes change too.</summary>
+    public async Task RecountAsync(CancellationToken cancellationToken) =>
+        size.Rows = await store.CountAsync(cancellationToken);
 
     private StoreOperation.RecordAudit Record(AuditEntry audit) => new(audit, time.GetUtcNow());
-
-    private void Count(TenantId tenant, int change)
-    {
-        _entries.AddOrUpdate(tenant, change, (_, count) => count + change);
-        size.Add(change);
-    }
 
     private async Task LeftAsync(QuarantineEntry entry, string how)
     {
         metrics.Quarantine(how);
-        Count(entry.Tenant, -1);
+        size.Add(-1);
         try
         {
             await store.DeleteAsync([entry.Row], CancellationToken.None);

@@ -89,9 +89,8 @@ internal static class LooseObjects
             "INSERT INTO loose_object (name, state, since) VALUES ($1, 1, $2) ON CONFLICT DO NOTHING",
             name, now.ToUnixTimeMilliseconds());
 
-    public static async ValueTask<long> CountReleasedAsync(ISqlSession session) => await session.NumberAsync(
-        "SELECT count(*) FROM (SELECT 1 FROM loose_object WHERE state = 1 LIMIT 100000) some_rows")
-        .ConfigureAwait(false) ?? 0;
+    public static async ValueTask<long> CountReleasedAsync(ISqlSession session) =>
+        await session.NumberAsync(Counters.ReleasedObjects).ConfigureAwait(false) ?? 0;
 
     private static ValueTask<ImmutableArray<string>> ListAsync(ISqlSession session, long state, long before) =>
         session.ListAsync(

@@ -324,7 +324,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         }
 
         var mark = _spool.Mark();
-        var count = await Sql.ScalarAsync<long>(connection, SpoolCount.Query, cancellationToken).ConfigureAwait(false);
+        var count = await Sql.ScalarAsync<long>(connection, Counters.Spool, cancellationToken).ConfigureAwait(false);
         _spool.Counted(count, mark);
         _counted = _time.GetTimestamp();
     }

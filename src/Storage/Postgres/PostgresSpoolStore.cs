@@ -28,6 +28,12 @@ internal sealed class PostgresSpoolStore(ReadPool pool, PostgresIds ids, SpoolCo
         pool.ReadAsync(
             static async (connection, page, stop) =>
             {
+                if (page.From is null && await SpoolSql.TryListAllDueAsync(
+                    new PostgresQueries(connection, stop), page.Now, page.Limit).ConfigureAwait(false) is { } all)
+                {
+                    return all;
+                }
+
                 var rows = await Sql.ListAsync(
                     connection, Mailboxes, row => (Mailbox: row.GetInt64(0), Next: row.GetInt64(1)), stop,
                     page.From?.Shard ?? 0, page.From?.Value ?? long.MinValue, (long)page.Limit + 1)
@@ -85,13 +91,12 @@ internal sealed class PostgresSpoolStore(ReadPool pool, PostgresIds ids, SpoolCo
     // Nodes reserve ids in blocks, so the lowest id is not necessarily the oldest row.
     public ValueTask<DateTimeOffset?> FindOldestAsync(CancellationToken cancellationToken) =>
         pool.ReadAsync(
-            static async (connection, never, stop) =>
+            static async (connection, sql, stop) =>
             {
-                var oldest = await Sql.ScalarAsync<long?>(connection, SpoolSql.FindOldest, stop, never)
-                    .ConfigureAwait(false);
+                var oldest = await Sql.ScalarAsync<long?>(connection, sql, stop).ConfigureAwait(false);
                 return oldest is { } queued ? DateTimeOffset.FromUnixTimeMilliseconds(queued) : (DateTimeOffset?)null;
             },
-            SpoolText.Never,
+            SpoolSql.FindOldest,
             cancellationToken);
 
     private static SpoolRow Read(NpgsqlDataReader row) => SpoolColumns.Read(new PostgresRow(row));

@@ -1,25 +1,11 @@
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Estimates the number of spool rows. All nodes write to the spool, so it is counted periodically, and adjusted in
+/// Holds the number of spool rows. All nodes write to the spool, so its counter is read periodically, and adjusted in
 /// between by this node's own commits.
 /// </summary>
 internal sealed class SpoolCount
 {
-    /// <summary>
-    /// Counts up to 10,000 rows, and takes a larger number from the server's statistics. The statement is also the
-    /// database's health check, so its cost must not grow with a backlog. A crash of the server resets the number of
-    /// live rows; until the next ANALYZE, the planner's older estimate stands in for it.
-    /// </summary>
-    public const string Query =
-        """
-        SELECT CASE WHEN counted < 10000 THEN counted
-            WHEN pg_stat_get_live_tuples(c.oid) >= counted THEN pg_stat_get_live_tuples(c.oid)
-            ELSE greatest(counted, c.reltuples::bigint) END
-        FROM (SELECT count(*) AS counted FROM (SELECT FROM spool LIMIT 10000) s) n, pg_class c
-        WHERE c.oid = 'spool'::regclass
-        """;
-
     private const int DisturbedMax = 6;
 
     private readonly Lock _gate = new();

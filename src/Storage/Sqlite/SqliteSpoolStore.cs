@@ -82,7 +82,6 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
             database =>
             {
                 var row = database.GetShared(SpoolSql.FindOldest);
-                row.Bind(1, SpoolText.Never);
                 DateTimeOffset? oldest = row.Step() && !row.IsNull(0)
                     ? DateTimeOffset.FromUnixTimeMilliseconds(row.Long(0)) : null;
                 row.Reset();
@@ -92,6 +91,12 @@ internal sealed class SqliteSpoolStore(Readers readers, LeasedIds ids, Writer wr
 
     private static SpoolMailboxes Mailboxes(Database database, MailboxId? from, long now, int limit)
     {
+        if (from is null && SqliteSqlEngine.Completed(
+            SpoolSql.TryListAllDueAsync(new SqliteQueries(database), now, limit)) is { } all)
+        {
+            return all;
+        }
+
         // A mailbox's first row in the index is the one that is due first, so one seek per mailbox is enough.
         var seek = database.Get(
             "SELECT shard, mailbox, next_attempt FROM spool WHERE local = 1 AND (shard, mailbox) >= (?, ?) "

@@ -57,7 +57,7 @@ internal sealed class Writer
         _units = new UnitWriter(database, _counters, context.Options.Removed, context.Time, context.Sealer);
         _begin = database.Get("BEGIN IMMEDIATE");
         _commit = database.Get("COMMIT");
-        _spooled = database.Scalar("SELECT count(*) FROM spool");
+        _spooled = database.Scalar(Counters.Spool);
         _position = database.Scalar("SELECT token FROM commit_token WHERE lane = 0");
         _token = database.Get("UPDATE commit_token SET token = token + 1 WHERE lane = 0");
         _thread = new Thread(Run) { Name = "store-writer", IsBackground = true };

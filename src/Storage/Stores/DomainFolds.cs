@@ -12,7 +12,7 @@ internal static class DomainFolds
     public static async ValueTask<int> RenewAsync(ISqlSession session)
     {
         var rows = await session.ListAsync(
-            "SELECT id, name, folded FROM domain WHERE octet_length(folded) > length(folded)",
+            "SELECT id, name, folded FROM domain WHERE octet_length(folded) > length(folded) ORDER BY id",
             static row => (Id: row.Number(0), Wanted: DomainName.Fold(row.Text(1)), Stored: row.Text(2)))
             .ConfigureAwait(false);
         var repaired = 0;

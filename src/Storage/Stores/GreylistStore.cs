@@ -59,7 +59,6 @@ internal sealed class GreylistStore(ISqlEngine engine)
         while (deleted == BatchRows);
     }
 
-    public async ValueTask<long> CountAsync(CancellationToken cancellationToken) => await engine.ReadAsync(
-        static session => session.NumberAsync("SELECT count(*) FROM greylist"), cancellationToken)
-        .ConfigureAwait(false) ?? 0;
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>
+        engine.ReadCounterAsync(Counters.Greylist, cancellationToken);
 }

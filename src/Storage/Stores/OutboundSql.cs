@@ -37,6 +37,11 @@ internal static class OutboundSql
         + "ORDER BY n.shard, n.destination, n.tenant, n.next_attempt LIMIT 1) WHERE q.place < $4) "
         + "SELECT destination, tenant, next_attempt FROM queue ORDER BY place";
 
+    /// <summary>Lists the queues of the first $2 rows that are due at the time $1.</summary>
+    public const string ListUpcoming =
+        "SELECT destination, tenant, next_attempt FROM spool WHERE NOT local AND (marks & 12) = 0 "
+        + "AND next_attempt + 0 < 253402300799999 AND next_attempt <= $1 ORDER BY next_attempt LIMIT $2";
+
     public const string ListDue =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
         + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt <= $4 "

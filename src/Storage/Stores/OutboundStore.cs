@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
-internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
+internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore, IUpcomingQueues
 {
     private const SpoolMarks Held = SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator;
 
@@ -12,9 +12,14 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
         QueueKey? after, int limit, CancellationToken cancellationToken) =>
         limit < 1 ? new([]) : engine.ReadAsync(
             session => session.ListAsync(
-                OutboundSql.ListQueues,
-                static row => new QueueDue(new(row.Text(0), new(row.Number(1))), Time(row.Number(2))),
+                OutboundSql.ListQueues, Queue,
                 after?.Shard ?? -1L, after?.Domain ?? "", after?.Tenant.Value + 1 ?? 0, (long)limit),
+            cancellationToken);
+
+    public ValueTask<ImmutableArray<QueueDue>> ListUpcomingAsync(
+        DateTimeOffset until, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(OutboundSql.ListUpcoming, Queue, until.ToUnixTimeMilliseconds(), (long)limit),
             cancellationToken);
 
     public ValueTask<ImmutableArray<SpoolRow>> ListDueAsync(
@@ -88,6 +93,8 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore
                 (marks & ~Held) == 0 ? OutboundSql.ListHeld : OutboundSql.ListMarked, SpoolColumns.Read, (long)marks,
                 after.Value, user ?? "", (long)limit),
             cancellationToken);
+
+    private static QueueDue Queue(ISqlRow row) => new(new(row.Text(0), new(row.Number(1))), Time(row.Number(2)));
 
     private static DomainTrouble Trouble(ISqlRow row) => new(
         row.Text(0), (int)row.Number(1), Time(row.Number(2)), Time(row.Number(3)), row.Text(4), row.Text(5));

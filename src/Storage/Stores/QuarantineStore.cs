@@ -50,7 +50,13 @@ internal sealed class QuarantineStore(ISqlEngine engine)
     // An entry without a row may belong to a commit that is still running, so it stays for an hour.
     private const string DeleteOrphans =
         "DELETE FROM quarantine WHERE id IN (SELECT q.id FROM quarantine q WHERE q.expires <= $1 "
-        + "AND q.received < $1 - 3600000 AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.id = q.id) LIMIT 1000)";
+        + "AND q.received < $1 - 3600000 AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.id = q.id) "
+        + "ORDER BY q.expires LIMIT 1000)";
+
+    // The domains of tenant $1 are visited only if the whole quarantine has at least $2 entries.
+    private const string CountOfTenant =
+        "SELECT CAST(coalesce(sum((SELECT sum(total) FROM counter WHERE name = 'quarantine_of_domain' "
+        + $"AND scope = d.id)), 0) AS bigint) FROM domain d WHERE d.tenant = $1 AND ({Counters.Quarantine}) >= $2";
 
     /// <summary>Returns a LIKE pattern with the escape character "!".</summary>
     public static string Containing(string text) => "%" + string.Concat(
@@ -125,13 +131,14 @@ internal sealed class QuarantineStore(ISqlEngine engine)
 
     public ValueTask<ImmutableArray<SpoolRow>> ListExpiredAsync(
         DateTimeOffset now, int limit, CancellationToken cancellationToken) => ListRowsAsync(
-        "WHERE id IN (SELECT q.id FROM quarantine q JOIN spool s ON s.id = q.id WHERE q.expires <= $1 LIMIT $2)", now,
-        limit, cancellationToken);
+        "WHERE id IN (SELECT q.id FROM quarantine q JOIN spool s ON s.id = q.id WHERE q.expires <= $1 "
+        + "ORDER BY q.expires LIMIT $2)", now, limit, cancellationToken);
 
     /// <summary>Lists junk (trait 4) that has been held in the queue since before a time.</summary>
     public ValueTask<ImmutableArray<SpoolRow>> ListHeldJunkAsync(
         DateTimeOffset before, int limit, CancellationToken cancellationToken) => ListRowsAsync(
-        "WHERE (marks & 12) <> 0 AND (traits & 4) <> 0 AND queued <= $1 LIMIT $2", before, limit, cancellationToken);
+        "WHERE (marks & 12) <> 0 AND (traits & 4) <> 0 AND queued <= $1 ORDER BY queued LIMIT $2", before, limit,
+        cancellationToken);
 
     /// <summary>Deletes the entries of rows that have left the spool.</summary>
     public Task DeleteAsync(IEnumerable<SpoolRow> rows, CancellationToken cancellationToken) => engine.WriteAsync(
@@ -143,14 +150,14 @@ internal sealed class QuarantineStore(ISqlEngine engine)
     public Task DeleteOrphansAsync(DateTimeOffset now, CancellationToken cancellationToken) => engine.WriteAsync(
         session => session.RunAsync(DeleteOrphans, now.ToUnixTimeMilliseconds()), cancellationToken);
 
-    /// <summary>Counts the entries of each tenant. Those of removed domains count for tenant 0.</summary>
-    public ValueTask<ImmutableArray<(TenantId Tenant, long Entries)>> CountAsync(CancellationToken cancellationToken) =>
-        engine.ReadAsync(
-            static session => session.ListAsync(
-                "SELECT coalesce(d.tenant, 0), CAST(sum(c.entries) AS bigint) FROM (SELECT domain, count(*) AS entries "
-                + "FROM quarantine GROUP BY domain) c LEFT JOIN domain d ON d.id = c.domain GROUP BY 1",
-                static row => (new TenantId(row.Number(0)), row.Number(1))),
-            cancellationToken);
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>
+        engine.ReadCounterAsync(Counters.Quarantine, cancellationToken);
+
+    /// <summary>Returns whether the tenant's domains together have at least this many entries.</summary>
+    public async ValueTask<bool> IsFullAsync(TenantId tenant, long entriesMax, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => session.NumberAsync(CountOfTenant, tenant.Value, entriesMax), cancellationToken)
+            .ConfigureAwait(false) >= entriesMax;
 
     private static async ValueTask<ImmutableArray<QuarantineEntry>> ReadAsync(
         ISqlSession session, string sql, object?[] values)

@@ -66,8 +66,8 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
             cancellationToken);
 
     public async ValueTask<long> CountFailingAsync(CancellationToken cancellationToken) => await engine.ReadAsync(
-        static session => session.NumberAsync("SELECT count(problem) FROM tenant_directory"), cancellationToken)
-        .ConfigureAwait(false) ?? 0;
+        static session => session.NumberAsync("SELECT count(*) FROM tenant_directory WHERE problem IS NOT NULL"),
+        cancellationToken).ConfigureAwait(false) ?? 0;
 
     public async ValueTask<long> CountUsersAsync(TenantId tenant, CancellationToken cancellationToken) =>
         await engine.ReadAsync(

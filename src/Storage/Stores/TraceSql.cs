@@ -27,19 +27,22 @@ internal static class TraceSql
 
     public const string ReadBlock = "SELECT id, events, keys, octets FROM trace_block WHERE id = $1";
 
-    /// <summary>
-    /// Finds the newest block at which the event count, summed from the newest, exceeds $1. 0 if none.
-    /// </summary>
-    public const string FindSurplus =
-        "SELECT coalesce(max(id), 0) FROM (SELECT id, sum(events) OVER (ORDER BY id DESC) AS total FROM trace_block) b "
-        + "WHERE total > $1";
+    /// <summary>The number of traffic rows that one transaction deletes.</summary>
+    public const long RowsPerTrim = 1000;
 
-    public const string Trim =
-        "DELETE FROM trace_block WHERE id IN (SELECT id FROM trace_block WHERE id < $1 ORDER BY id LIMIT $2)";
+    /// <summary>Lists the $1 oldest blocks, each with its own events and with those of the whole trace.</summary>
+    public const string ListOldest =
+        $"SELECT id, events, ({Counters.TraceEvents}) FROM trace_block ORDER BY id LIMIT $1";
 
-    public const string TrimTraffic = "DELETE FROM traffic WHERE month < $1";
+    public const string Trim = "DELETE FROM trace_block WHERE id = ANY ($1)";
 
-    public const string TrimTrafficTotals = "DELETE FROM usage_total WHERE month > 0 AND month < $1";
+    public const string TrimTraffic =
+        "DELETE FROM traffic WHERE month < $1 AND (month, tenant, domain, mailbox) IN "
+        + "(SELECT month, tenant, domain, mailbox FROM traffic WHERE month < $1 ORDER BY month LIMIT $2)";
+
+    public const string TrimTrafficTotals =
+        "DELETE FROM usage_total WHERE month > 0 AND month < $1 AND (month, scope) IN "
+        + "(SELECT month, scope FROM usage_total WHERE month > 0 AND month < $1 ORDER BY month LIMIT $2)";
 
     public const string FindBody = "SELECT octets FROM body WHERE id = $1";
 

@@ -64,15 +64,27 @@ internal sealed class TraceStore(
         engine.WriteAsync(
             async session =>
             {
-                var surplus = await session.ListAsync(TraceSql.FindSurplus, row => row.Number(0), eventsMax)
-                    .ConfigureAwait(false);
                 var firstMonth = TraceSql.FirstMonth(TracePacking.StartOf(before));
-                _ = await session.RunAsync(TraceSql.TrimTraffic, firstMonth).ConfigureAwait(false);
-                _ = await session.RunAsync(TraceSql.TrimTrafficTotals, firstMonth).ConfigureAwait(false);
-                before = Math.Max(before, surplus[0] + 1);
-                var blocks = await session.RunAsync(TraceSql.Trim, before, (long)TraceSql.BlocksPerTrim)
-                    .ConfigureAwait(false);
-                return blocks == TraceSql.BlocksPerTrim;
+                var rows = 0;
+                foreach (var sql in (string[])[TraceSql.TrimTraffic, TraceSql.TrimTrafficTotals])
+                {
+                    rows += await session.RunAsync(sql, firstMonth, TraceSql.RowsPerTrim).ConfigureAwait(false);
+                }
+
+                var (due, dueEvents) = (new List<long>(), 0L);
+                foreach (var (id, events, total) in await session.ListAsync(
+                    TraceSql.ListOldest, static row => (row.Number(0), row.Number(1), row.Number(2)),
+                    (long)TraceSql.BlocksPerTrim).ConfigureAwait(false))
+                {
+                    if (id < before || total - dueEvents > eventsMax)
+                    {
+                        due.Add(id);
+                        dueEvents += events;
+                    }
+                }
+
+                _ = await session.RunAsync(TraceSql.Trim, due.ToArray()).ConfigureAwait(false);
+                return due.Count == TraceSql.BlocksPerTrim || rows >= TraceSql.RowsPerTrim;
             },
             cancellationToken);
 

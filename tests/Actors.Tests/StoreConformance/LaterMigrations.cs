@@ -4,23 +4,37 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoJobs +
         UndoOrigin +
         UndoDirectoryRouting +
         UndoLocalCopies +
         UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
         + UndoCalendars + UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor
-        + UndoWebSessions + UndoAccess + UndoSecrets;
+        + UndoWebSessions + UndoAccess + UndoSecrets + UndoCounters;
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
         "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
         + "DROP TRIGGER usage_of_collections; DROP TRIGGER usage_of_moved_collections; "
+        + "DROP TRIGGER count_inserted_spool; DROP TRIGGER count_deleted_spool; "
+        + "DROP TRIGGER count_inserted_trace_block; DROP TRIGGER count_deleted_trace_block; "
+        + "DROP TRIGGER count_updated_trace_block; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers =
         "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
+        + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
+        + "DROP FUNCTION count_released_objects CASCADE; "
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
+
+    private const string UndoJobs =
+        "DROP TABLE job; DROP INDEX spool_local_next; DROP INDEX spool_local_queued; DROP INDEX spool_remote_next; "
+        + "DROP INDEX spool_held_junk; DROP INDEX tenant_without_index; DROP INDEX tenant_retention_days; "
+        + "DROP INDEX domain_retention_days; DROP INDEX account_retention_days; DROP INDEX IF EXISTS domain_not_ascii; ";
+
+    /// <summary>This comes last, because SQLite alters no table while a trigger names a missing one.</summary>
+    private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoLocalCopies = "DROP TABLE body_tail; ALTER TABLE spool DROP COLUMN other_recipients; ";
 
