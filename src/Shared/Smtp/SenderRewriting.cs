@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Shared.Smtp.Grammar;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Smtp;
@@ -33,7 +34,8 @@ public enum SenderRewritingFault
 /// SRS0=hash=day=a.test=alice@b.test   forwarded by c.test
 /// SRS1=hash=b.test==hash=day=a.test=alice@c.test
 /// </code>
-/// The address names only the first and the last forwarder, however many there are.
+/// The address names only the first and the last forwarder, however many there are. The hash covers the forwarding
+/// domain, so that an address cannot be used under the domain, and the limits, of another tenant.
 /// </summary>
 /// <param name="secrets">
 /// The first secret signs new addresses. All secrets are used to verify, so a secret can be rotated while bounces are
@@ -75,9 +77,13 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     /// The rewritten address; empty for the null sender and for a sender without a domain. If it would exceed 254
     /// bytes, the result is a short address in the forwarding domain from which the sender cannot be recovered.
     /// </returns>
-    public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now)
+    public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now) =>
+        isOurs ? sender : Rewrite(sender, forwardedBy, now, hashesDomain: true);
+
+    /// <param name="hashesDomain">False while a node of version 0.6.0 may have to verify the address.</param>
+    internal string Rewrite(string sender, string forwardedBy, DateTimeOffset now, bool hashesDomain)
     {
-        if (isOurs || sender.Length == 0)
+        if (sender.Length == 0)
         {
             return sender;
         }
@@ -88,7 +94,8 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
             return string.Empty;
         }
 
-        var local = RewriteLocalPart(path.LocalPart, path.Domain, now);
+        var (prefix, text) = Encode(path.LocalPart, path.Domain, now);
+        var local = Signed(prefix, text, hashesDomain ? forwardedBy : null);
         var address = TraceHeaders.AddressOf(new(local, forwardedBy));
         return Encoding.UTF8.GetByteCount(address) <= AddressOctetsMax ? address : Anonymous(forwardedBy, now);
     }
@@ -98,7 +105,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     /// domain sign, but a bounce that the next server sends after accepting the message cannot be returned.
     /// </summary>
     internal string Anonymous(string forwardedBy, DateTimeOffset now) =>
-        $"{Signed(First, DayText(Day(now)))}@{forwardedBy}";
+        $"{Signed(First, DayText(Day(now)), forwardedBy)}@{forwardedBy}";
 
     /// <summary>Recovers the address to which a bounce for an SRS address must be sent.</summary>
     /// <param name="address">The bounce's recipient, in SMTP syntax.</param>
@@ -119,7 +126,9 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
             return SenderRewritingFault.Malformed;
         }
 
-        if (!IsOurHash(parts[0], isFirst ? First : Further, text[(HashCharacters + 1)..]))
+        // Bounces still arrive for the addresses of version 0.6.0, whose hash does not cover the domain.
+        var (prefix, signed) = (isFirst ? First : Further, text[(HashCharacters + 1)..]);
+        if (!IsOurHash(parts[0], prefix, signed, path.Domain) && !IsOurHash(parts[0], prefix, signed, null))
         {
             return SenderRewritingFault.BadHash;
         }
@@ -139,44 +148,46 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
         && (localPart.StartsWith(First, StringComparison.OrdinalIgnoreCase)
             || localPart.StartsWith(Further, StringComparison.OrdinalIgnoreCase));
 
-    private string RewriteLocalPart(string local, string domain, DateTimeOffset now)
+    private static (string Prefix, string Text) Encode(string local, string domain, DateTimeOffset now)
     {
         if (IsRewritten(local))
         {
             if (local.StartsWith(First, StringComparison.OrdinalIgnoreCase))
             {
-                return Signed(Further, $"{domain}={local[PrefixLength..]}");
+                return (Further, $"{domain}={local[PrefixLength..]}");
             }
 
             // For SRS1, drop the previous forwarder's hash and keep the part that names the first forwarder.
             if (local[(PrefixLength + 1)..].Split('=', 2) is [_, { Length: > 0 } kept]
                 && kept.IndexOf('=', 1) > 0)
             {
-                return Signed(Further, kept);
+                return (Further, kept);
             }
         }
 
-        return Signed(First, $"{DayText(Day(now))}={domain}={local}");
+        return (First, $"{DayText(Day(now))}={domain}={local}");
     }
 
-    private string Signed(string prefix, string text) => $"{prefix}={Hash(_secrets[0].Span, prefix, text)}={text}";
+    private string Signed(string prefix, string text, string? domain) =>
+        $"{prefix}={Hash(_secrets[0].Span, prefix, text, domain)}={text}";
 
-    private bool IsOurHash(string hash, string prefix, string text)
+    private bool IsOurHash(string hash, string prefix, string text, string? domain)
     {
         var given = Encoding.UTF8.GetBytes(hash.ToUpperInvariant());
         var isOurs = false;
         foreach (var secret in _secrets)
         {
-            var own = Encoding.UTF8.GetBytes(Hash(secret.Span, prefix, text));
+            var own = Encoding.UTF8.GetBytes(Hash(secret.Span, prefix, text, domain));
             isOurs |= CryptographicOperations.FixedTimeEquals(own, given);
         }
 
         return isOurs;
     }
 
-    private static string Hash(ReadOnlySpan<byte> secret, string prefix, string text)
+    private static string Hash(ReadOnlySpan<byte> secret, string prefix, string text, string? domain)
     {
-        var octets = HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"{prefix}={text.ToLowerInvariant()}"));
+        var scope = domain is null ? "" : $"@{DomainName.ToAscii(domain).ToLowerInvariant()} ";
+        var octets = HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"{scope}{prefix}={text.ToLowerInvariant()}"));
         return string.Create(HashCharacters, octets, static (hash, octets) =>
         {
             for (var i = 0; i < hash.Length; i++)

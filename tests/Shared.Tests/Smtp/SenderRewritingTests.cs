@@ -187,6 +187,27 @@ public sealed class SenderRewritingTests
         }
     }
 
+    [Theory]
+    [InlineData("alice@a.test")]
+    [InlineData("SRS0=ABCD=EF=a.test=alice@first.test")]
+    public void An_address_is_valid_only_in_the_domain_that_forwarded(string sender)
+    {
+        var local = Ours.Rewrite(sender, isOurs: false, "bücher.test", Now).Split('@')[0];
+
+        Assert.Equal(SenderRewritingFault.None, Ours.Restore($"{local}@XN--BCHER-KVA.test", Now, out _));
+        Assert.Equal(SenderRewritingFault.BadHash, Ours.Restore($"{local}@other.test", Now, out _));
+    }
+
+    [Fact]
+    public void The_address_of_version_0_6_0_is_accepted_and_is_written_during_an_upgrade()
+    {
+        const string address = "SRS0=UQ3HNN=BB=a.test=alice@b.test";
+        var now = DateTimeOffset.UnixEpoch.AddDays(1024 + 33);
+
+        Assert.Equal(address, Ours.Rewrite("alice@a.test", "b.test", now, hashesDomain: false));
+        Assert.Equal(SenderRewritingFault.None, Ours.Restore(address, now, out _));
+    }
+
     private static SenderRewriting With(params string[] secrets) =>
         new([.. secrets.Select(x => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(x))]);
 }
