@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 
 namespace MailCluster.Storage;
@@ -15,7 +16,8 @@ internal static class OriginText
 
     public static string? Write(Clearance? clearance) => clearance is not { Route: var route } ? null : string.Create(
         CultureInfo.InvariantCulture,
-        $"{(int)route.Kind} {route.Tenant.Value} {route.User.Value} {(route.HasCopy ? 1 : 0)}");
+        $"{(int)route.Kind} {route.Tenant.Value} {route.User.Value} {(route.HasCopy ? 1 : 0)}")
+        + (route.OtherUsers.IsEmpty ? "" : $" {string.Join(',', route.OtherUsers.Select(static user => user.Value))}");
 
     public static MailOrigin? ReadOrigin(string? text)
     {
@@ -30,8 +32,22 @@ internal static class OriginText
     public static MailRoute? ReadRoute(string? text)
     {
         Span<long> numbers = stackalloc long[4];
-        return TryRead(text, numbers)
-            ? new MailRoute((RouteKind)numbers[0], new(numbers[1]), new(numbers[2]), numbers[3] != 0) : null;
+        return !TryRead(text, numbers) ? null
+            : new MailRoute((RouteKind)numbers[0], new(numbers[1]), new(numbers[2]), numbers[3] != 0)
+            {
+                OtherUsers = text!.Split(' ') is [_, _, _, _, var users, ..] ? [.. ReadUsers(users)] : [],
+            };
+    }
+
+    private static IEnumerable<AccountId> ReadUsers(string text)
+    {
+        foreach (var part in text.Split(','))
+        {
+            if (long.TryParse(part, CultureInfo.InvariantCulture, out var id))
+            {
+                yield return new(id);
+            }
+        }
     }
 
     private static bool TryRead(ReadOnlySpan<char> text, Span<long> numbers)

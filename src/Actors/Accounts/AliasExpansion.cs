@@ -15,7 +15,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     private readonly HashSet<AddressName> _followed = [];
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
-    private readonly HashSet<SmtpPath> _seenElsewhere = [];
+    private readonly Dictionary<SmtpPath, List<MailRoute>> _routes = [];
     private readonly List<Target> _elsewhere = [];
     private Dictionary<MailboxId, TenantId>? _tenants;
     private Dictionary<MailboxId, string>? _tagged;
@@ -127,10 +127,12 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
 
     public void AddElsewhere(in Target target)
     {
-        if (_seenElsewhere.Add(target.Path))
+        if (_routes.TryAdd(target.Path, []))
         {
             _elsewhere.Add(target);
         }
+
+        _routes[target.Path].Add(target.Route);
     }
 
     /// <summary>Returns the remote targets of the address, which are queued under its tenant.</summary>
@@ -139,6 +141,8 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         var address = SmtpAddress.Write(new(origin.LocalPart, origin.Domain));
         var untagged = origin.TryWithoutTag(out var plain) ? plain : origin;
         return [.. _elsewhere.Select(TargetOf)];
+
+        MailRoute WithCopy(MailRoute route) => route with { HasCopy = _seen.Contains(route.User.Mailbox) };
 
         RemoteTarget TargetOf(Target to)
         {
@@ -150,10 +154,9 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
                 : new(SmtpAddress.Write(to.Path), queue, address, to.Owner)
                 {
                     IsForRelayDomain = to.IsForRelayDomain,
-                    Route = to.Route with
+                    Route = WithCopy(to.Route).MergedWith(_routes[to.Path].Select(WithCopy)) with
                     {
                         Kind = to.IsForRelayDomain ? RouteKind.ForwardToRelayHost : RouteKind.Forward,
-                        HasCopy = _seen.Contains(to.Route.User.Mailbox),
                     },
                 };
         }

@@ -42,8 +42,8 @@ public sealed class ElsewhereRows(
         var marks = (envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None)
             | (isJunk ? SpoolMarks.HeldByOperator : SpoolMarks.None);
         var rows = ImmutableArray.CreateBuilder<SpoolRow>();
-        var aliases = envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere).ToLookup(
-            static target => target.Address, static target => new OtherRecipient(target.ForwardedBy ?? target.Address));
+        var targets = envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere)
+            .ToLookup(static target => target.Address);
         foreach (var (to, target) in envelope.Recipients
             .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
             .OrderBy(static copy => copy.Target.Route.HasCopy) // if it fails, the user without a copy needs it
@@ -51,6 +51,8 @@ public sealed class ElsewhereRows(
             .OrderBy(static copy => copy.Target.Queue.Domain, StringComparer.Ordinal)
             .ThenBy(static copy => TenantRows.Utf8Level(copy.Target.Address)))
         {
+            var same = targets[target.Address];
+            var route = target.Route.MergedWith(same.Select(static other => other.Route));
             rows.Add(new SpoolRow(
                 store.NextId(),
                 default,
@@ -61,7 +63,7 @@ public sealed class ElsewhereRows(
                     sender, target.Address, envelope.Body, envelope.SmtpUtf8, envelope.User?.Address)
                 {
                     Wishes = WishesOf(envelope, to, target),
-                    Others = Spool.OthersOf(aliases[target.Address]),
+                    Others = Spool.OthersOf(same.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
                     Origin = origin,
                 },
                 now,
@@ -71,7 +73,7 @@ public sealed class ElsewhereRows(
                 isJunk ? "held: it is junk" : null,
                 message.Traits)
             {
-                Remote = RemoteCopy.For(origin, target, marks),
+                Remote = RemoteCopy.For(origin, target with { Route = route }, marks),
             });
         }
 

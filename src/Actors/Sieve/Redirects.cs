@@ -106,7 +106,7 @@ internal sealed class Redirects(
 
         // The alias of another tenant uses that tenant's budget, even if one of its own users wrote the message.
         return target.Route.User != default ? target
-            : target.Route.Tenant == user.Tenant ? target with { Route = route }
+            : target.Route.Tenant == user.Tenant ? target with { Route = route.MergedWith([target.Route]) }
             : target.Route.Kind != RouteKind.Forward ? target
             : target with { Route = target.Route with { Kind = RouteKind.TenantRedirect } };
     }

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace MailCluster.Shared.Sending;
 
 /// <summary>How a message came to have a remote recipient. The numbers are stored.</summary>
@@ -30,4 +32,21 @@ internal readonly record struct MailRoute(
     RouteKind Kind, TenantId Tenant = default, AccountId User = default, bool HasCopy = false)
 {
     public bool IsForward => Kind is RouteKind.Forward or RouteKind.ForwardToRelayHost or RouteKind.TenantRedirect;
+
+    /// <summary>Further users who forward the message to the same recipient, and get no copy of it.</summary>
+    public ImmutableArray<AccountId> OtherUsers
+    {
+        get => field.IsDefault ? [] : field;
+        init => field = value.IsEmpty ? default : value;
+    }
+
+    /// <summary>The users whose mailboxes keep the message if it can be neither delivered nor bounced.</summary>
+    public ImmutableArray<AccountId> UsersWithoutCopy =>
+        User == default || HasCopy ? OtherUsers : [User, .. OtherUsers];
+
+    /// <summary>Returns this route for a copy that also stands for other routes to the same recipient.</summary>
+    public MailRoute MergedWith(IEnumerable<MailRoute> others) => this with
+    {
+        OtherUsers = [.. OtherUsers.Concat(others.SelectMany(static other => other.UsersWithoutCopy)).Except([User])],
+    };
 }

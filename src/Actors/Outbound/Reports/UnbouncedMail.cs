@@ -3,6 +3,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
@@ -37,20 +38,29 @@ internal sealed class UnbouncedMail(
     public async ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, ReportMail bounce)
     {
         List<SpoolRow> kept = [];
+        HashSet<AccountId> served = [];
         foreach (var copy in failed.Where(copy => MustBeKept(copy, bounce)))
         {
             var (row, route) = (copy.Row, copy.Row.Remote!.Clearance!.Route);
-            if (route.User != default && kept.Exists(other => other.Mailbox == route.User.Mailbox))
+            var isHeld = route is { User.Value: 0, Kind: not (RouteKind.Direct or RouteKind.Return) };
+            foreach (var id in route.UsersWithoutCopy.Where(served.Add))
             {
-                continue;
+                if (await owners.FindAsync(id.Mailbox) is { } user)
+                {
+                    // The address that led to the first user may be unknown to the others.
+                    var recipient = id == route.User ? row.Remote.ForwardedBy : null;
+                    kept.Add(ForMailbox(AsJunk(row), user, recipient ?? user.Address));
+                }
+                else
+                {
+                    isHeld = true;
+                }
             }
 
-            var junk = row with
+            if (isHeld)
             {
-                Id = spool.NextId(), Queued = time.GetUtcNow(), Attempts = 0, Traits = row.Traits | MessageTraits.Junk,
-            };
-            var user = route.User == default ? null : await owners.FindAsync(route.User.Mailbox);
-            kept.Add(user is null ? await HoldAsync(junk) : ForMailbox(junk, user));
+                kept.Add(await HoldAsync(AsJunk(row)));
+            }
         }
 
         return kept;
@@ -72,8 +82,7 @@ internal sealed class UnbouncedMail(
     private static bool MustBeKept(ReportedCopy copy, ReportMail bounce)
     {
         // A sender who has asked for no bounce (NOTIFY=NEVER) has accepted that the message may be lost.
-        if (copy.Row.Remote!.Clearance?.Route is not { Kind: not (RouteKind.Direct or RouteKind.Return) } route
-            || route.HasCopy || !copy.Wishes.WantsFailure)
+        if (copy.Row.Remote!.Clearance is null || !copy.Wishes.WantsFailure)
         {
             return false;
         }
@@ -84,14 +93,19 @@ internal sealed class UnbouncedMail(
         return bounce.Rows.IsEmpty || (isStopped && bounce.Rows.All(static row => row.Remote is not null));
     }
 
-    private static SpoolRow ForMailbox(SpoolRow row, AccountRecord user) => row with
+    private static SpoolRow ForMailbox(SpoolRow row, AccountRecord user, string recipient) => row with
     {
         Mailbox = user.Id.Mailbox,
-        Envelope = row.Envelope with { Recipient = row.Remote!.ForwardedBy ?? user.Address, Others = null },
+        Envelope = row.Envelope with { Recipient = recipient, Others = null },
         Traits = row.Traits & ~MessageTraits.LoopChecked,
         NextAttempt = DateTimeOffset.UnixEpoch,
         LastError = null,
         Remote = null,
+    };
+
+    private SpoolRow AsJunk(SpoolRow row) => row with
+    {
+        Id = spool.NextId(), Queued = time.GetUtcNow(), Attempts = 0, Traits = row.Traits | MessageTraits.Junk,
     };
 
     private async ValueTask<SpoolRow> HoldAsync(SpoolRow row)
