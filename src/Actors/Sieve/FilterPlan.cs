@@ -8,8 +8,10 @@ namespace MailCluster.Actors.Sieve;
 /// <summary>Everything that the scripts do with one spool row. It is committed with the removal of that row.</summary>
 internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, FilteredMessage message, DateTimeOffset now)
 {
-    /// <summary>The row as the envelope recipient whose actions are being planned would have it alone.</summary>
-    public SpoolRow Row { get; private set; } = row;
+    /// <summary>The envelope recipient whose actions are being planned.</summary>
+    public PlannedRecipient Current { get; set; } = new(row);
+
+    public SpoolRow Row => Current.Row;
 
     public FilteredMailbox Mailbox => mailbox;
 
@@ -17,10 +19,10 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
 
     public DateTimeOffset Now => now;
 
-    /// <summary>One report for each envelope recipient so far, in their order.</summary>
+    /// <summary>One report for each envelope recipient, in their order.</summary>
     public List<FilterReport> Reports { get; } = [];
 
-    public FilterReport Report => Reports[^1];
+    public FilterReport Report => Current.Report;
 
     public List<FiledCopy> Copies { get; } = [];
 
@@ -40,17 +42,18 @@ internal sealed class FilterPlan(SpoolRow row, FilteredMailbox mailbox, Filtered
     public List<SpoolRow> BounceRows { get; } = [];
 
     public List<DuplicateMark> Marks { get; } = [];
+}
+
+/// <param name="row">The spool row as this envelope recipient would have it alone.</param>
+internal sealed class PlannedRecipient(SpoolRow row)
+{
+    public SpoolRow Row => row;
+
+    public FilterReport Report { get; } = new();
 
     /// <summary>Set if an action that replaces the implicit keep was not carried out.</summary>
     public bool MustKeep { get; set; }
 
     /// <summary>With <see cref="MustKeep"/>: the message goes to the junk folder, although it is not junk.</summary>
     public bool IsUnwanted { get; set; }
-
-    /// <summary>Turns to the next envelope recipient.</summary>
-    public void Begin(SpoolRow recipient)
-    {
-        (Row, MustKeep, IsUnwanted) = (recipient, false, false);
-        Reports.Add(new());
-    }
 }

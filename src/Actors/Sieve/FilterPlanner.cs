@@ -22,23 +22,35 @@ internal sealed class FilterPlanner(
     public async ValueTask FillAsync(FilterPlan plan, Func<SpoolRow, ValueTask<SieveResult>> run)
     {
         var (sent, copies) = (new List<SieveAction>(), new List<Copy>());
-        foreach (var recipient in plan.Row.ForEachRecipient())
+        var runs = new List<(PlannedRecipient Recipient, SieveResult Result)>();
+        foreach (var row in plan.Row.ForEachRecipient())
         {
-            plan.Begin(recipient);
-            var result = await run(recipient);
+            plan.Current = new(row);
+            plan.Reports.Add(plan.Report);
+            var result = await run(row);
+            runs.Add((plan.Current, result));
             if (result.Error is { } error)
             {
                 plan.Report.Add(SieveEffect.Failed, error.ToString());
             }
 
             plan.Marks.AddRange(result.Marks.ExceptBy(plan.Marks.ConvertAll(static m => m.Key), static m => m.Key));
-            foreach (var action in result.Actions.Where(static one => one is not SieveAction.Store))
-            {
-                await SendAsync(plan, action, sent);
-            }
+        }
 
+        // Of equal actions only the first is carried out, so those of the host and the tenant come before any user's.
+        foreach (var (recipient, action) in runs
+            .SelectMany(static one => one.Result.Actions, static (one, action) => (one.Recipient, Action: action))
+            .Where(static one => one.Action is not SieveAction.Store).OrderBy(static one => one.Action.Level))
+        {
+            plan.Current = recipient;
+            await SendAsync(plan, action, sent);
+        }
+
+        foreach (var (recipient, result) in runs)
+        {
+            plan.Current = recipient;
             List<SieveAction.Store> stores = [.. result.Actions.OfType<SieveAction.Store>()];
-            stores = plan.MustKeep && stores.Count == 0 ? [plan.IsUnwanted ? s_junk : s_keep] : stores;
+            stores = recipient.MustKeep && stores.Count == 0 ? [recipient.IsUnwanted ? s_junk : s_keep] : stores;
             await FindFoldersAsync(plan, stores, copies);
             if (stores.Count == 0
                 && !plan.Report.Effects.Intersect([SieveEffect.Rejected, SieveEffect.Redirected]).Any())
@@ -83,7 +95,7 @@ internal sealed class FilterPlanner(
 
         if (action is SieveAction.Redirect { Header: not null } edit && !HasVersionLeft(sent, edit))
         {
-            plan.MustKeep = true;
+            plan.Current.MustKeep = true;
             plan.Report.Add(SieveEffect.Failed, $"not redirected to <{edit.Address}>: too many versions of the header");
             return;
         }

@@ -87,7 +87,7 @@ internal sealed class OutgoingActions(
     {
         if (plan.Message.IsJunk)
         {
-            plan.MustKeep = true;
+            plan.Current.MustKeep = true;
             plan.Report.Add(SieveEffect.Skipped, $"not bounced: {Junk}");
             return;
         }
@@ -95,7 +95,7 @@ internal sealed class OutgoingActions(
         // The address may be forged, and its owner would get the bounce (RFC 5429 §2.1).
         if (plan.Message.Sender.Length > 0 && !MayAnswer(plan))
         {
-            (plan.MustKeep, plan.IsUnwanted) = (true, true);
+            (plan.Current.MustKeep, plan.Current.IsUnwanted) = (true, true);
             plan.Report.Add(SieveEffect.Skipped, $"not bounced: {Forged}");
             return;
         }
@@ -106,7 +106,7 @@ internal sealed class OutgoingActions(
         if (!Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows)
             && ReportPolicy.IsDue(plan.Message.Sender, plan.Row.Envelope.Wishes.Notify, ReportedAction.Failed))
         {
-            (plan.MustKeep, plan.IsUnwanted) = (true, true);
+            (plan.Current.MustKeep, plan.Current.IsUnwanted) = (true, true);
             plan.Report.Add(SieveEffect.Skipped, "not bounced: the sender's address accepts no mail");
             return;
         }

@@ -142,7 +142,7 @@ internal sealed class Redirects(
 
     private static void Keep(FilterPlan plan, SieveAction.Redirect action, SieveEffect effect, string why)
     {
-        plan.MustKeep = true;
+        plan.Current.MustKeep = true;
         plan.Report.Add(effect, $"not redirected to <{action.Address}>: {why}");
     }
 
