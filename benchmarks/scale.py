@@ -3,6 +3,7 @@
 
   benchmarks/scale.py [--messages 27000] [--users 100000] [--command-messages 200000]
                       [--only SQLite|PostgreSQL] [--program PATH]
+  benchmarks/scale.py --host [MAILBOXES] [--program PATH]
 
 Run it as root, with the program built and PostgreSQL installed. It takes about five minutes.
 
@@ -10,6 +11,9 @@ The first table shows the CPU time, of the node and its database together, for a
 and for STATUS. The large case may cost at most twice as much as the small one. The second table shows each large
 command with the longest time that a delivery to another user took meanwhile, which may be at most two seconds.
 The exit code is 1 if a limit is exceeded. Messages are inserted with SQL, because delivering them would take too long.
+
+With --host, it compares a host of a million mailboxes with one of 100 instead, on PostgreSQL. Routine work may cost at
+most twice as much, and each statement that reads more than 10,000 rows is listed. That takes about ten minutes.
 """
 import argparse
 import concurrent.futures
@@ -317,10 +321,17 @@ def main() -> int:
     parser.add_argument("--messages", type=int, default=27_000, help="messages in a large idle mailbox")
     parser.add_argument("--users", type=int, default=100_000, help="users of the large tenant, at least 10")
     parser.add_argument("--command-messages", type=int, default=200_000, help="messages of each large command")
+    parser.add_argument("--host", type=int, nargs="?", const=1_000_000, metavar="MAILBOXES",
+                        help="measure a host of this many mailboxes, a multiple of 100")
     parser.add_argument("--only", choices=["SQLite", "PostgreSQL"], help="measure only this store")
     parser.add_argument("--program", default=imap.PROGRAM, help="measure another build of mailcluster")
     options = parser.parse_args()
     imap.PROGRAM = os.path.abspath(options.program)
+    if options.host is not None:
+        if options.host <= 0 or options.host % 100:
+            parser.error("--host needs a positive multiple of 100")
+        import large_host  # it imports this module
+        return 0 if large_host.measure(options.host) else 1
     results = [measure(store, options) for store in ([options.only] if options.only else ["SQLite", "PostgreSQL"])]
     return 0 if all(results) else 1
 
