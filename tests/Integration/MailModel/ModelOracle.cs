@@ -39,6 +39,12 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
 
     private static bool IsSrs(string address) => address.StartsWith("SRS", StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Mail from a blocked sender is junk, which stays in the junk folder of the user who forwards.</summary>
+    private static bool IsBlockedForward(ModelMessage message, SeenMail mail, Destination[] reach) =>
+        mail is { Sender: null, IsInInbox: false } && reach.Any(found =>
+            found is { Mailbox: null, LastUser: { } user } && user.Address == mail.Recipient
+            && (user.Blocks == message.Sender || user.Blocks == message.From));
+
     private void Require(bool holds, string rule, object? detail)
     {
         if (!holds)
@@ -98,7 +104,7 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         }
 
         Destination[] ways = [.. reach.Where(found => found.Address == recipient)];
-        if (ways.Length == 0 && IsKeptForward(message, mail, reach))
+        if (ways.Length == 0 && (IsKeptForward(message, mail, reach) || IsBlockedForward(message, mail, reach)))
         {
             return;
         }
@@ -251,6 +257,12 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
                 if (target.Mailbox is not { } user)
                 {
                     Require(message.ForgesDeliveredTo || HasLeft(target.Address), "I14: a remote copy is sent", target);
+                    Require(
+                        target.Address != host.UnknownAddress || !(message.FailsSpf || message.Sender.Length == 0)
+                            || target.LastUser is not { Script: ModelScript.None } forwarder
+                            || CopiesOf(message, forwarder) > 0
+                            || result.Queued.Any(entry => entry.Message == message.Id && entry.Held is null),
+                        "I13: each forwarder keeps a failed forward that cannot be bounced", target);
                     continue;
                 }
 

@@ -19,6 +19,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 
     public async Task<ModelResult> PlayAsync()
     {
+        // Without a start, each search would read the trace of all earlier runs.
+        string search = $"trace?since={TimeProvider.System.GetUtcNow().AddSeconds(-1):s}Z";
         await SetUpAsync();
         for (int i = 0; i < FirstRoundMessages; i++)
         {
@@ -35,20 +37,20 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         await SendToSrsAddressAsync();
         List<QueueEntry> queued = await WaitForQueueAsync();
         List<SeenMail> sent = Sent(), stored = [];
-        List<TraceEntry> trace = await node.ListAsync<TraceEntry>($"trace?address={host.FarDomain}");
+        List<TraceEntry> trace = await node.ListAsync<TraceEntry>($"{search}&address={host.FarDomain}");
         foreach (ModelTenant tenant in host.Tenants)
         {
             stored.AddRange(await ReadMailboxesAsync(tenant));
-            trace.AddRange(await node.ListAsync<TraceEntry>($"trace?tenant={tenant.Domain}"));
+            trace.AddRange(await node.ListAsync<TraceEntry>($"{search}&tenant={tenant.Domain}"));
             if (tenant.WildcardTarget is null)
             {
                 // The domain is not hosted, so mail for it is remote mail.
-                trace.AddRange(await node.ListAsync<TraceEntry>($"trace?address={tenant.WildcardDomain}"));
+                trace.AddRange(await node.ListAsync<TraceEntry>($"{search}&address={tenant.WildcardDomain}"));
             }
         }
 
         // A short queue keeps the polls of the other runs cheap.
-        foreach (QueueEntry entry in queued.Where(entry => entry.Held is not null))
+        foreach (QueueEntry entry in queued)
         {
             await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/remove");
         }

@@ -115,6 +115,8 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Send(stranger, "zoe@back-srs.test", "any@srs.test");
         string address = far.Single().Sender;
 
+        Api.AddDomain("srs-other.test");
+        Assert.Equal("550", Rcpt(stranger, "", $"{address.Split('@')[0]}@srs-other.test"));
         Assert.Equal("550", Send(stranger, Stranger, address));
         Assert.Equal("250", Send(stranger, "", address, from: Stranger));
         const string Report = "Content-Type: multipart/report; report-type=delivery-status\r\n";
@@ -214,6 +216,53 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Assert.Equal((Stranger, "dan@moving.test"), (copy.Sender, Assert.Single(copy.Recipients)));
         Assert.DoesNotContain("Delivered-To", copy.Text, StringComparison.Ordinal);
         Assert.StartsWith("SRS0=", far.Single().Sender, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("by-alias", "team")]
+    [InlineData("by-rcpt", "ann", "bob")]
+    public void A_failed_forward_that_cannot_be_bounced_is_kept_by_each_user_who_forwarded_it(
+        string name, params string[] recipients)
+    {
+        fixture.Hosts.Add($"far-{name}.test", command => ValueTask.FromResult(
+            command.StartsWith("RCPT", StringComparison.Ordinal) ? "550 5.1.1 unknown" : null));
+        Api.AddDomain($"{name}.test");
+        string[] users = [$"ann@{name}.test", $"bob@{name}.test"];
+        Array.ForEach(users, user => Node.Admin("user", "forward", user, $"gone@far-{name}.test"));
+        Node.Admin(["alias", "add", $"team@{name}.test", .. users]);
+
+        SendFromNullSender([.. recipients.Select(local => $"{local}@{name}.test")]);
+
+        Until.True(() => users.All(user => Api.Mailbox(user).Count > 0), "both users have the message");
+        Assert.All(users, user => Assert.Single(Api.Mailbox(user)));
+    }
+
+    [Fact]
+    public void A_users_redirect_for_one_recipient_does_not_replace_the_tenants_for_another()
+    {
+        Receiver archive = fixture.Hosts.Add("far-archive.test");
+        Api.AddDomain("archive.test");
+        Node.Admin("alias", "add", "sales@archive.test", "ann@archive.test");
+        using Workplace files = new();
+        Node.Admin("sieve", "put", "--tenant", "archive.test", "--activate", files.Write("main.sieve", """
+            require ["envelope", "copy"];
+            if envelope :localpart "to" "sales" { redirect :copy "all@far-archive.test"; }
+            """));
+        Api.ActivateScript("ann@archive.test", """
+            require "editheader"; addheader "X-Edited" "by the user"; redirect "all@far-archive.test";
+            """);
+
+        SendFromNullSender("ann@archive.test", "sales@archive.test");
+
+        Assert.DoesNotContain("X-Edited", archive.Single().Text, StringComparison.Ordinal);
+    }
+
+    private void SendFromNullSender(params string[] recipients)
+    {
+        using Dialogue client = Dialogue.Smtp(Node.Smtp);
+        Sending.Envelope(client, "", "", recipients);
+        client.Ask("DATA", "354");
+        client.Ask($"{NodeApi.Letter("someone@first.test")}.", "250");
     }
 
     /// <summary>Returns the code of the reply to RCPT, and ends the transaction.</summary>
