@@ -22,7 +22,7 @@ internal sealed class SendingRates(
     {
         if (policy is not null)
         {
-            _ = await policy.GetAsync();
+            _ = await policy.GetAsync(default);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class SendingRates(
 
         var tenant = copy.Queue.Tenant;
         var perMinute = policy is null ? options.MessagesPerTenantAndMinute
-            : (await policy.GetAsync()).Of(SendingSetting.TenantPerMinute, tenant).Number;
+            : (await policy.GetAsync(tenant)).Of(SendingSetting.TenantPerMinute, tenant).Number;
         return limits is null || perMinute == 0
             || await limits.TakeMessageAsync(Window, RateKey.Of(tenant), perMinute) == RateVerdict.Taken;
     }

@@ -83,8 +83,9 @@ internal sealed class ForwardingBudgets(
     /// <summary>Returns one count of no recipients for each limit that is set.</summary>
     private async ValueTask<List<StoreOperation.CountSent>> LimitsOfAsync(Charge charge)
     {
-        var (rules, now, isUser) = (await policy.GetAsync(), time.GetUtcNow(), charge.User != default);
+        var (now, isUser) = (time.GetUtcNow(), charge.User != default);
         var tenant = (isUser ? (await owners.FindAsync(charge.User.Mailbox))?.Tenant : null) ?? charge.Tenant;
+        var rules = await policy.GetAsync(tenant);
         var own = isUser ? await policy.OfUserAsync(rules, charge.User) : null;
         List<StoreOperation.CountSent> limits =
         [

@@ -17,7 +17,7 @@ internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<ImmutableArray<StoreOperation>> CountAsync(AccountId user, TenantId tenant, int recipients)
     {
-        var rules = await policy.GetAsync();
+        var rules = await policy.GetAsync(tenant);
         var own = await policy.OfUserAsync(rules, user);
         var now = time.GetUtcNow();
         return

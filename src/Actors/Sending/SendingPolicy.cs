@@ -16,12 +16,13 @@ namespace MailCluster.Actors.Sending;
 /// </summary>
 internal sealed class SendingPolicy : IDisposable
 {
-    private const int UsersMax = 20_000;
+    private const int EntriesMax = 20_000;
 
-    private static readonly TimeSpan UserLifetime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
 
     private readonly ISendingStore _store;
     private readonly AccountDirectory _directory;
+    private readonly BoundedCache<TenantId, SendingRules> _tenants;
     private readonly BoundedCache<AccountId, Dictionary<string, string>> _users;
     private readonly BoundedCache<AccountId, ImmutableArray<SendAsGrant>> _grants;
     private Lazy<Task<SendingRules?>> _reading;
@@ -32,7 +33,8 @@ internal sealed class SendingPolicy : IDisposable
         TimeProvider time)
     {
         (_store, _directory, Metrics) = (store, directory, metrics);
-        (_users, _grants) = (new(UsersMax, UserLifetime, time), new(UsersMax, UserLifetime, time));
+        _tenants = new(EntriesMax, Lifetime, time);
+        (_users, _grants) = (new(EntriesMax, Lifetime, time), new(EntriesMax, Lifetime, time));
         Configured = ConfiguredBy(options);
         _last = new SendingRules { Configured = Configured };
         _reading = new(ReadAsync);
@@ -44,7 +46,7 @@ internal sealed class SendingPolicy : IDisposable
     /// <summary>The values from the configuration file, by the name of the setting.</summary>
     public IReadOnlyDictionary<string, string> Configured { get; }
 
-    /// <summary>The rules as last read, for callers that cannot wait. If they are stale, a read is started.</summary>
+    /// <summary>The host's rules as last read, for callers that cannot wait. Stale ones start a read.</summary>
     public SendingRules Current => Fresh ?? _last;
 
     /// <summary>Like <see cref="Current"/>, but null while the rules are being read.</summary>
@@ -52,9 +54,19 @@ internal sealed class SendingPolicy : IDisposable
         Read() is { IsCompletedSuccessfully: true } read && read.GetAwaiter().GetResult() is { } rules
             ? _last = rules : null;
 
+    /// <summary>Returns the rules that hold for a tenant, or for tenant 0 those of the host.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<SendingRules> GetAsync() => _last = await Read()
-        ?? throw new StoreUnavailableException("The sending settings cannot be read.");
+    public async ValueTask<SendingRules> GetAsync(TenantId tenant)
+    {
+        if (!_tenants.TryGet(tenant, out var rules))
+        {
+            var version = _tenants.Version;
+            _last = rules = await Read() ?? throw new StoreUnavailableException("The sending settings cannot be read.");
+            _tenants.Set(tenant, rules = await _store.WithTenantAsync(rules, tenant, CancellationToken.None), version);
+        }
+
+        return rules;
+    }
 
     /// <summary>Returns a user's own limits, or null if no user has any.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -76,7 +88,7 @@ internal sealed class SendingPolicy : IDisposable
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> HidesClientAsync(TenantId tenant) =>
-        (await GetAsync()).Of(SendingSetting.HideClientAddress, tenant).IsOn;
+        (await GetAsync(tenant)).Of(SendingSetting.HideClientAddress, tenant).IsOn;
 
     /// <summary>
     /// Returns whether the user has a grant for the address. The owner of the domain is checked each time, because the
@@ -113,7 +125,7 @@ internal sealed class SendingPolicy : IDisposable
             return transfer;
         }
 
-        var rules = await GetAsync();
+        var rules = await GetAsync(transfer.Queue.Tenant);
         var (tenant, isForwarded) = (transfer.Queue.Tenant, transfer.IsForwardPool);
         var domain = !isForwarded && rules.Pools.Count == 0 ? ""
             : DomainOf(transfer.ForwardedBy ?? (transfer.Sender.Length > 0 ? transfer.Sender : transfer.SubmittedBy));
@@ -121,6 +133,7 @@ internal sealed class SendingPolicy : IDisposable
         {
             // Mail from a host in RelayFrom is queued under no tenant.
             tenant = await _directory.FindTenantAsync(domain, cancellationToken) ?? default;
+            rules = await GetAsync(tenant);
         }
 
         // Nobody has asked for the mail to an SRS address to be forwarded, so nobody vouches for it.
@@ -183,11 +196,17 @@ internal sealed class SendingPolicy : IDisposable
 
     private void Drop(string domain)
     {
-        if (domain.Length == 0 || _last.Domains.ContainsKey(DomainName.ToAscii(domain)))
+        if (domain.Length == 0)
         {
             Volatile.Write(ref _reading, new(ReadAsync));
             _users.Clear();
             _grants.Clear();
+        }
+
+        // A domain that is renamed, moved or removed may have had a pool.
+        if (domain.Length == 0 || _last.Pools.Count > 0)
+        {
+            _tenants.Clear();
         }
     }
 }

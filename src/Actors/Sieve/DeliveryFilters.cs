@@ -48,9 +48,9 @@ internal sealed class DeliveryFilters(
     /// <summary>Returns false if no script can apply. It does not allocate.</summary>
     public bool MayFilter(ImmutableArray<MailboxId> mailboxes)
     {
-        for (var at = 0; at < mailboxes.Length && !scripts.IsUnused; at++)
+        foreach (var mailbox in mailboxes)
         {
-            if (scripts.MayFilter(mailboxes[at]))
+            if (scripts.MayFilter(mailbox))
             {
                 return true;
             }
@@ -67,6 +67,7 @@ internal sealed class DeliveryFilters(
         var isAlone = mailboxes.Length == 1 && envelope.Recipients.Length == 1 && envelope.Refused.IsEmpty;
         try
         {
+            await scripts.PrefetchAsync(mailboxes);
             foreach (var id in mailboxes)
             {
                 if (await runner.FindAsync(id) is not { } mailbox)

@@ -1,13 +1,11 @@
-using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
 
-/// <summary>
-/// Knows which owners have an active script, and keeps compiled scripts. The owners are read for the first delivery and
-/// then follow the change notices, so a mailbox without a script costs no query.
-/// </summary>
+/// <summary>Caches which owners have an active script, and the compiled scripts, until they are changed.</summary>
 internal sealed class ScriptCache : IDisposable
 {
     /// <summary>The estimated memory of all compiled scripts. At the limit, the cache is emptied.</summary>
@@ -20,61 +18,51 @@ internal sealed class ScriptCache : IDisposable
     /// <summary>Larger scripts are compiled as heavy work.</summary>
     private const int QuickBytesMax = 16 * 1024;
 
+    private static readonly TimeSpan OwnerLifetime = TimeSpan.FromDays(1);
+
     private readonly Lock _gate = new();
     private readonly ISieveDeliveryStore _store;
     private readonly HeavyWork _heavy;
-
-    // A superset of the owners with an active script. An owner is removed when a lookup finds none.
-    private readonly ConcurrentDictionary<SieveOwner, bool> _owners = new();
+    private readonly OwnerCache _users;
+    private readonly OwnerCache _tenantsAndHost;
     private readonly Dictionary<SieveOwner, Dictionary<string, Entry>> _compiled = [];
-    private Task? _loading;
     private long _version;
     private long _weight;
-    private volatile bool _isLoaded;
-    private volatile bool _hasAny;
-    private volatile bool _hasShared;
 
-    public ScriptCache(ISieveDeliveryStore store, HeavyWork heavy)
+    public ScriptCache(ISieveDeliveryStore store, HeavyWork heavy, TimeProvider time)
     {
         (_store, _heavy) = (store, heavy);
+        (_users, _tenantsAndHost) = (NewCache(areUsers: true), NewCache(areUsers: false));
         store.Changed += OnChanged;
+
+        OwnerCache NewCache(bool areUsers) =>
+            new(() => store.IsUsedAsync(areUsers), ids => store.FilterOwnersAsync(areUsers, ids), OwnerLifetime, time);
     }
 
-    /// <summary>True if nobody has an active script.</summary>
-    public bool IsUnused => _isLoaded && !_hasAny;
-
     /// <summary>Returns false only if no script can apply to the mailbox.</summary>
-    public bool MayFilter(MailboxId mailbox) =>
-        !_isLoaded || _hasShared || (_hasAny && _owners.ContainsKey(SieveOwner.Of(mailbox)));
+    public bool MayFilter(MailboxId mailbox) => _tenantsAndHost.MayBeUsed || _users.MayContain(mailbox.Value);
 
     public void Dispose() => _store.Changed -= OnChanged;
 
+    /// <summary>Like <see cref="MayFilter"/>, but reads what is not cached.</summary>
     /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask LoadAsync()
+    public async ValueTask<bool> MayFilterAsync(MailboxId mailbox) =>
+        await _tenantsAndHost.IsUsedAsync() || await _users.ContainsAsync(mailbox.Value);
+
+    /// <summary>Looks up all mailboxes of a message with one query.</summary>
+    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask PrefetchAsync(ImmutableArray<MailboxId> mailboxes)
     {
-        if (_isLoaded)
+        if (mailboxes.Length > 1)
         {
-            return;
+            _ = await _users.FilterAsync(mailboxes.Select(static mailbox => mailbox.Value));
         }
-
-        TaskCompletionSource? own = null;
-        Task loading;
-        lock (_gate)
-        {
-            loading = _loading ??= (own = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-        }
-
-        if (own is not null)
-        {
-            await ReadOwnersAsync(own);
-        }
-
-        await loading;
     }
 
-    /// <summary>Returns the owner's active script, or null. Call <see cref="LoadAsync"/> first.</summary>
-    public ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner, HeavyWork.Share share) =>
-        _owners.ContainsKey(owner) ? FindAsync(owner, "", share) : default;
+    /// <summary>Returns the owner's active script, or null.</summary>
+    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner, HeavyWork.Share share) =>
+        await CacheOf(owner).ContainsAsync(owner.Id) ? await FindAsync(owner, "", share) : null;
 
     /// <param name="name">Empty for the active script.</param>
     /// <param name="share">Null if the caller is heavy work already, and so must not wait for a turn.</param>
@@ -119,14 +107,6 @@ internal sealed class ScriptCache : IDisposable
 
     private void Keep(SieveOwner owner, string name, Entry entry)
     {
-        if (entry.Script is null && name.Length == 0)
-        {
-            _owners.TryRemove(owner, out _);
-            _hasShared &= owner.Level == SieveLevel.User
-                || _owners.Any(static other => other.Key.Level != SieveLevel.User);
-            return;
-        }
-
         if (_weight + entry.Weight > WeightMax)
         {
             _compiled.Clear();
@@ -137,41 +117,7 @@ internal sealed class ScriptCache : IDisposable
         _weight += scripts.TryAdd(name, entry) ? entry.Weight : 0;
     }
 
-    private async Task ReadOwnersAsync(TaskCompletionSource loading)
-    {
-        try
-        {
-            var owners = await _store.ListOwnersAsync();
-            lock (_gate)
-            {
-                foreach (var owner in owners)
-                {
-                    Add(owner);
-                }
-
-                // A notice about all owners may have arrived meanwhile. The next delivery then reads them again.
-                _isLoaded |= _loading == loading.Task;
-            }
-
-            loading.SetResult();
-        }
-        catch (Exception failure)
-        {
-            lock (_gate)
-            {
-                _loading = _loading == loading.Task ? null : _loading;
-            }
-
-            loading.SetException(failure);
-        }
-    }
-
-    private void Add(SieveOwner owner)
-    {
-        _owners[owner] = true;
-        _hasAny = true;
-        _hasShared |= owner.Level != SieveLevel.User;
-    }
+    private OwnerCache CacheOf(SieveOwner owner) => owner.Level == SieveLevel.User ? _users : _tenantsAndHost;
 
     private void OnChanged(SieveOwner? changed)
     {
@@ -180,12 +126,14 @@ internal sealed class ScriptCache : IDisposable
             _version++;
             if (changed is not { } owner)
             {
-                (_isLoaded, _loading, _weight) = (false, null, 0);
+                _weight = 0;
+                _users.Clear();
+                _tenantsAndHost.Clear();
                 _compiled.Clear();
                 return;
             }
 
-            Add(owner);
+            CacheOf(owner).Invalidate(owner.Id);
             _weight -= _compiled.Remove(owner, out var scripts) ? scripts.Values.Sum(static one => one.Weight) : 0;
         }
     }

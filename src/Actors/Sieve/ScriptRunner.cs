@@ -39,10 +39,9 @@ internal sealed class ScriptRunner(
     /// <summary>Returns null if no script applies to the mailbox, or if the mailbox does not exist.</summary>
     public async ValueTask<FilteredMailbox?> FindAsync(MailboxId mailbox)
     {
-        await scripts.LoadAsync();
-
         // RCPT has just put the user's address and domain into their caches.
-        if (!scripts.MayFilter(mailbox) || await quotas.FindAsync(mailbox, CancellationToken.None) is not { } user)
+        if (!await scripts.MayFilterAsync(mailbox)
+            || await quotas.FindAsync(mailbox, CancellationToken.None) is not { } user)
         {
             return null;
         }
@@ -51,7 +50,7 @@ internal sealed class ScriptRunner(
         var tenant = await directory.FindTenantAsync(domain, CancellationToken.None) ?? default;
         var share = new HeavyWork.Share(tenant, mailbox);
         var ofHost = await scripts.FindActiveAsync(SieveOwner.Host, share);
-        var ofTenant = await scripts.FindActiveAsync(SieveOwner.Of(tenant), share);
+        var ofTenant = tenant == default ? null : await scripts.FindActiveAsync(SieveOwner.Of(tenant), share);
         var own = await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share);
         return (ofHost ?? ofTenant ?? own) is null ? null : new(
             mailbox, tenant, user.Address,

@@ -45,6 +45,13 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                 static row => new MailboxId(row.Number(0)), now.ToUnixTimeMilliseconds(), (long)limit),
             cancellationToken);
 
+    public ValueTask<ImmutableArray<long>> FilterMailboxesAsync(long[] mailboxes, DateTimeOffset now) =>
+        engine.ReadAsync(
+            session => session.NumbersAsync(
+                "SELECT mailbox FROM auto_reply WHERE mailbox = ANY ($1) AND ends > $2", mailboxes,
+                now.ToUnixTimeMilliseconds()),
+            CancellationToken.None);
+
     public Task<bool> SetAsync(MailboxId mailbox, AutoReply? reply, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>

@@ -13,12 +13,17 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
 {
     public const int EntriesMax = 10_000;
 
-    // Recipients wait for this query, so it reads one index entry per owner instead of all entries of all lists.
+    // Recipients wait for these queries. With min(), each reads one index entry per list, however long the list is.
+    private const string FirstOwner =
+        "SELECT coalesce((SELECT min(mailbox) FROM user_sender), (SELECT min(tenant) FROM tenant_sender), "
+        + "(SELECT min(tenant) FROM tenant_quarantine))";
+
     private const string Owners =
-        "WITH RECURSIVE u (id) AS (SELECT min(mailbox) FROM user_sender UNION ALL "
-        + "SELECT (SELECT min(mailbox) FROM user_sender WHERE mailbox > u.id) FROM u WHERE u.id IS NOT NULL) "
-        + "SELECT id FROM u WHERE id IS NOT NULL UNION SELECT -tenant FROM tenant_quarantine UNION "
-        + "SELECT -id FROM tenant t WHERE EXISTS (SELECT 1 FROM tenant_sender s WHERE s.tenant = t.id)";
+        "SELECT -id FROM tenant t WHERE id = ANY ($1) "
+        + "AND (SELECT min(pattern) FROM tenant_sender s WHERE s.tenant = t.id) IS NOT NULL "
+        + "UNION ALL SELECT -tenant FROM tenant_quarantine WHERE tenant = ANY ($1) "
+        + "UNION ALL SELECT id FROM mailbox m WHERE id = ANY ($2) "
+        + "AND (SELECT min(pattern) FROM user_sender s WHERE s.mailbox = m.id) IS NOT NULL";
 
     private const string Match =
         "SELECT -tenant, pattern, allows, added FROM tenant_sender WHERE tenant = ANY ($1) AND pattern = ANY ($3) "
@@ -28,10 +33,18 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     /// <summary>Any user can cause this notice, so it must not empty the directory caches of all tenants.</summary>
     private static readonly ChangeNotice s_notice = new(null, Limits: true);
 
-    /// <summary>Lists the users that have a list, and the tenants that have a list or a quarantine.</summary>
-    public ValueTask<ImmutableArray<ListOwner>> ListOwnersAsync(CancellationToken cancellationToken) =>
-        engine.ReadAsync(
-            static session => session.ListAsync(Owners, static row => new ListOwner(row.Number(0))), cancellationToken);
+    /// <summary>Returns whether there is any list or quarantine.</summary>
+    public async ValueTask<bool> IsUsedAsync() =>
+        await engine.ReadAsync(static session => session.NumberAsync(FirstOwner), CancellationToken.None)
+            .ConfigureAwait(false) is not null;
+
+    /// <summary>Returns those of the users that have a list, and of the tenants with a list or a quarantine.</summary>
+    /// <param name="owners">The values of <see cref="ListOwner"/>.</param>
+    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(long[] owners) => engine.ReadAsync(
+        session => session.NumbersAsync(
+            Owners, owners.Where(static id => id < 0).Select(static id => -id).ToArray(),
+            Array.FindAll(owners, static id => id > 0)),
+        CancellationToken.None);
 
     public async ValueTask<SenderMatches> MatchAsync(
         IReadOnlyCollection<ListOwner> owners, IEnumerable<ClaimedSender> senders, CancellationToken cancellationToken)

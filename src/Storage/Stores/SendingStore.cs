@@ -33,6 +33,11 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     /// <summary>Matches the rows that assign a pool.</summary>
     public const string NamesPool = "name IN ('pool', 'forwardPool')";
 
+    private const string TenantsWithPool =
+        "SELECT tenant FROM tenant_sending WHERE name = 'pool' AND value <> $1 UNION ALL "
+        + "SELECT coalesce((SELECT tenant FROM domain d WHERE d.id = s.domain), 0) FROM domain_setting s "
+        + "WHERE name = 'pool' AND value <> $1";
+
     public static readonly ChangeNotice Notice = new(null, Limits: true);
 
     private readonly ISqlEngine _engine;
@@ -49,16 +54,16 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     public ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken) =>
         _engine.ReadAsync(ReadRulesAsync, cancellationToken);
 
+    public ValueTask<SendingRules> WithTenantAsync(
+        SendingRules rules, TenantId tenant, CancellationToken cancellationToken) =>
+        tenant == default || (!rules.HasTenantValues && rules.Pools.Count == 0) ? new(rules)
+        : _engine.ReadAsync(session => WithTenantAsync(session, rules, tenant), cancellationToken);
+
     public ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken) =>
         ReadAsync(new(SendingLevel.User, user.Value), cancellationToken);
 
-    public async ValueTask<Dictionary<string, string>> ReadAsync(
-        SendingOwner of, CancellationToken cancellationToken) =>
-        (await _engine.ReadAsync(
-            session => session.ListAsync(
-                $"SELECT name, value FROM {of.Place.Table} WHERE {of.Place.Column} = $1",
-                static row => (row.Text(0), row.Text(1)), of.Key),
-            cancellationToken).ConfigureAwait(false)).ToDictionary();
+    public ValueTask<Dictionary<string, string>> ReadAsync(SendingOwner of, CancellationToken cancellationToken) =>
+        _engine.ReadAsync(session => ReadAsync(session, of), cancellationToken);
 
     /// <summary>Stores the values in one transaction. A null value removes the setting.</summary>
     /// <returns>NotFound if the owner or a pool is gone, and Conflict if there are too many destinations.</returns>
@@ -111,36 +116,47 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     private static async ValueTask<SendingRules> ReadRulesAsync(ISqlSession session)
     {
         var pools = await SourcePoolStore.ReadAllAsync(session).ConfigureAwait(false);
-        var ofTenants = await session.ListAsync(
-            "SELECT tenant, name, value FROM tenant_sending",
-            static row => (Owner: new TenantId(row.Number(0)), Name: row.Text(1), Value: row.Text(2)))
-            .ConfigureAwait(false);
-        var ofDomains = pools.IsEmpty ? [] : await session.ListAsync(
-            "SELECT d.name, d.tenant, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
-            + $"WHERE s.{NamesPool}",
-            static row => (Owner: (Name: DomainName.ToAscii(row.Text(0)), Tenant: new TenantId(row.Number(1))),
-                Name: row.Text(2), Value: row.Text(3))).ConfigureAwait(false);
+        var withPool = pools.IsEmpty ? []
+            : await session.NumbersAsync(TenantsWithPool, SendingSetting.None).ConfigureAwait(false);
         var ofDestinations = await session.ListAsync(
             "SELECT destination, name, value FROM destination_sending",
             static row => (row.Text(0), row.Text(1), row.Text(2))).ConfigureAwait(false);
         return new SendingRules
         {
             Pools = pools.ToDictionary(static pool => pool.Name),
-            Tenants = ByOwner(ofTenants),
-            Domains = ByOwner(ofDomains).DistinctBy(static domain => domain.Key.Name).ToDictionary(
-                static domain => domain.Key.Name, static domain => new DomainValues(domain.Key.Tenant, domain.Value)),
+            Tenants = new() { [default] = await ReadAsync(session, SendingOwner.Host).ConfigureAwait(false) },
             Destinations = ByOwner(ofDestinations),
-            TenantsWithPool =
-            [
-                .. ofTenants.Concat(ofDomains.Select(static row => (Owner: row.Owner.Tenant, row.Name, row.Value)))
-                    .Where(static row => row.Owner != default && row.Name == SendingSetting.Pool.Name
-                        && row.Value != SendingSetting.None)
-                    .Select(static row => row.Owner),
-            ],
+            TenantsWithPool = [.. withPool.Where(static id => id != 0).Select(static id => new TenantId(id))],
+            HasTenantValues = await session.NumberAsync("SELECT max(tenant) FROM tenant_sending")
+                .ConfigureAwait(false) > 0,
             HasUserValues = await session.NumberAsync("SELECT account FROM account_sending LIMIT 1")
                 .ConfigureAwait(false) is not null,
         };
     }
+
+    private static async ValueTask<SendingRules> WithTenantAsync(
+        ISqlSession session, SendingRules rules, TenantId tenant)
+    {
+        var ofDomains = rules.Pools.Count == 0 ? [] : await session.ListAsync(
+            "SELECT d.name, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
+            + $"WHERE d.tenant = $1 AND s.{NamesPool}",
+            static row => (DomainName.ToAscii(row.Text(0)), row.Text(1), row.Text(2)), tenant.Value)
+            .ConfigureAwait(false);
+        return rules with
+        {
+            Tenants = new(rules.Tenants)
+            {
+                [tenant] = await ReadAsync(session, new(SendingLevel.Tenant, tenant.Value)).ConfigureAwait(false),
+            },
+            Domains = ByOwner(ofDomains).ToDictionary(
+                static domain => domain.Key, domain => new DomainValues(tenant, domain.Value)),
+        };
+    }
+
+    private static async ValueTask<Dictionary<string, string>> ReadAsync(ISqlSession session, SendingOwner of) =>
+        (await session.ListAsync(
+            $"SELECT name, value FROM {of.Place.Table} WHERE {of.Place.Column} = $1",
+            static row => (row.Text(0), row.Text(1)), of.Key).ConfigureAwait(false)).ToDictionary();
 
     private static Dictionary<T, Dictionary<string, string>> ByOwner<T>(
         ImmutableArray<(T Owner, string Name, string Value)> rows)

@@ -34,11 +34,18 @@ internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
             .Select(mark => (Mark, (object[])[record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds()]))
             .Prepend((Trim, [record.Mailbox.Value, record.Now.ToUnixTimeMilliseconds(), MarksMax]));
 
-    public ValueTask<ImmutableArray<SieveOwner>> ListOwnersAsync() => _engine.ReadAsync(
-        static session => session.ListAsync(
-            "SELECT mailbox, tenant FROM sieve_script WHERE is_active = 1",
-            static row => row.Number(0) != 0 ? SieveOwner.Of(new MailboxId(row.Number(0)))
-                : row.Number(1) != 0 ? SieveOwner.Of(new TenantId(row.Number(1))) : SieveOwner.Host),
+    public async ValueTask<bool> IsUsedAsync(bool byUsers) => await _engine.ReadAsync(
+        session => session.NumberAsync(byUsers
+            ? "SELECT min(mailbox) FROM sieve_script WHERE mailbox > 0 AND is_active = 1"
+            : "SELECT min(tenant) FROM sieve_script WHERE mailbox = 0 AND is_active = 1"),
+        CancellationToken.None).ConfigureAwait(false) is not null;
+
+    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids) => _engine.ReadAsync(
+        session => session.NumbersAsync(
+            areUsers
+                ? "SELECT mailbox FROM sieve_script WHERE mailbox = ANY ($1) AND is_active = 1"
+                : "SELECT tenant FROM sieve_script WHERE mailbox = 0 AND tenant = ANY ($1) AND is_active = 1",
+            ids),
         CancellationToken.None);
 
     public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => _engine.ReadAsync(

@@ -36,7 +36,7 @@ public abstract class SendingSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(DirectoryChange.Conflict, await pools.RemoveAsync("own", Token));
 
         await new RenameStore(Sql, Time).RenameDomainAsync(domain, "new.test", false, Token);
-        var rules = await settings.ReadRulesAsync(Token);
+        var rules = await settings.WithTenantAsync(await settings.ReadRulesAsync(Token), domain.Tenant, Token);
         Assert.Equal(pool, rules.PoolOf(domain.Tenant, "new.test", isForwarded: true));
         Assert.Null(rules.PoolOf(new(domain.Tenant.Value + 1), "new.test", isForwarded: false));
         Assert.Equal([domain.Tenant], rules.TenantsWithPool);
@@ -48,7 +48,8 @@ public abstract class SendingSuite(IStoreEngine engine) : StoreSuite(engine)
         var other = (await Store.Tenants.FindAsync("Other", Token))!.Id;
         await new DomainMove(Sql, Time).FinishAsync(
             (await Store.Directory.FindDomainAsync("new.test", Token))!, other, Token);
-        Assert.Null((await settings.ReadRulesAsync(Token)).PoolOf(other, "new.test", isForwarded: false));
+        rules = await settings.WithTenantAsync(await settings.ReadRulesAsync(Token), other, Token);
+        Assert.Null(rules.PoolOf(other, "new.test", isForwarded: false));
         Assert.Equal(DirectoryChange.Done, await pools.RemoveAsync("own", Token));
     }
 

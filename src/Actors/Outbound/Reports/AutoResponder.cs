@@ -1,5 +1,5 @@
-using System.Collections.Frozen;
 using Akka.Actor;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
@@ -10,35 +10,50 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>
-/// Sends out-of-office replies. The set of mailboxes that have a reply is kept in memory, so mail for all others costs
-/// only a set lookup.
-/// </summary>
+/// <summary>Sends out-of-office replies. It caches which mailboxes have one.</summary>
 public sealed class AutoResponder
 {
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
+
     private readonly IActorRef _actor;
-    private readonly UnavailableMailboxes _away = new();
+    private readonly OwnerCache _owners;
+    private readonly ILogger _log;
 
     public AutoResponder(
         ActorSystem system, IAutoReplyStore store, SenderReports reports, Spool spool, ILoggerFactory log)
     {
-        var parts = new AutoReplyDependencies(
-            store, reports, spool, _away, NodeSetup.Of(system).Time, log.CreateLogger("MailCluster.Outbound"));
+        var time = NodeSetup.Of(system).Time;
+        _log = log.CreateLogger("MailCluster.Outbound");
+        _owners = new(
+            async () => !(await store.ListMailboxesAsync(DateTimeOffset.MinValue, 1, CancellationToken.None)).IsEmpty,
+            mailboxes => store.FilterMailboxesAsync(mailboxes, time.GetUtcNow()), CacheLifetime, time);
+        var parts = new AutoReplyDependencies(store, reports, spool, time, _log);
         _actor = system.ActorOf(Props.Create<AutoReplyActor>(parts), "auto-replies");
     }
 
     /// <summary>
-    /// Reloads the set after a user has changed a reply on this node. Other nodes see the change within a minute.
+    /// Clears the cache after a user has changed a reply on this node. Other nodes see the change within a minute.
     /// </summary>
-    public void Changed() => _actor.Tell(AutoReplyActor.Load.Instance);
+    public void Changed() => _owners.Clear();
 
-    /// <summary>Queues the out-of-office replies for an accepted message. It never blocks.</summary>
-    internal void Accepted(AcceptedMessage message)
+    /// <summary>Queues the out-of-office replies for an accepted message.</summary>
+    internal async ValueTask AcceptedAsync(AcceptedMessage message)
     {
         // Junk gets no reply, because its sender is usually forged.
-        if (_away.Numbers.Count == 0 || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk)
+        if (!_owners.MayBeUsed || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk)
             || !message.Origin.MayBeAnswered)
         {
+            return;
+        }
+
+        HashSet<long> owners;
+        try
+        {
+            owners = await _owners.FilterAsync(message.Mailboxes().Select(static mailbox => mailbox.Value));
+        }
+        catch (StoreUnavailableException failure)
+        {
+            OutboundLog.AutoReplyFailed(_log, failure);
             return;
         }
 
@@ -46,7 +61,7 @@ public sealed class AutoResponder
         {
             foreach (var mailbox in recipient.Mailboxes)
             {
-                if (_away.Numbers.Contains(mailbox.Value))
+                if (owners.Contains(mailbox.Value))
                 {
                     // Copy the head, because the session reuses its buffer after the 250.
                     _actor.Tell(new AutoReplyActor.Arrived(
@@ -58,23 +73,15 @@ public sealed class AutoResponder
     }
 }
 
-/// <summary>The set of mailboxes that have an out-of-office reply. Each reload replaces the whole set.</summary>
-internal sealed class UnavailableMailboxes
-{
-    public FrozenSet<long> Numbers { get; set => Volatile.Write(ref field, value); } = FrozenSet<long>.Empty;
-}
-
 internal sealed record AutoReplyDependencies(
-    IAutoReplyStore Store, SenderReports Reports, Spool Spool, UnavailableMailboxes Away, TimeProvider Time,
-    ILogger Log);
+    IAutoReplyStore Store, SenderReports Reports, Spool Spool, TimeProvider Time, ILogger Log);
 
 /// <summary>
 /// Sends out-of-office replies one at a time. If its queue is full, a message gets no reply, but the sender's next
 /// message may get one.
 /// </summary>
-internal sealed class AutoReplyActor : UntypedActor, IWithTimers
+internal sealed class AutoReplyActor : UntypedActor
 {
-    private const int MailboxesMax = 100_000;
     private const int WaitingMax = 1000;
 
     /// <summary>
@@ -82,40 +89,23 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
     /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromDays(7);
 
-    private static readonly TimeSpan LoadInterval = TimeSpan.FromMinutes(1);
-
     private readonly AutoReplyDependencies _parts;
     private readonly Queue<Arrived> _waiting = new();
     private bool _isAnswering;
 
     public AutoReplyActor(AutoReplyDependencies parts) => _parts = parts;
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    protected override void PreStart()
-    {
-        Self.Tell(Load.Instance);
-        Timers.StartPeriodicTimer("load", Load.Instance, LoadInterval);
-    }
-
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Load:
-                LoadAsync().PipeTo(Self, useConfigureAwait: true, failure: failure =>
-                {
-                    OutboundLog.NotRead(_parts.Log, failure);
-                    return Done.Instance;
-                });
-                break;
             case Arrived arrived when _waiting.Count < WaitingMax:
                 _waiting.Enqueue(arrived);
                 break;
             case Answered:
                 _isAnswering = false;
                 break;
-            case Arrived or Done:
+            case Arrived:
                 break;
             default:
                 Unhandled(message);
@@ -123,14 +113,6 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
         }
 
         AnswerNext();
-    }
-
-    private async Task<Done> LoadAsync()
-    {
-        var found = await _parts.Store.ListMailboxesAsync(
-            _parts.Time.GetUtcNow(), MailboxesMax, CancellationToken.None);
-        _parts.Away.Numbers = found.Select(static mailbox => mailbox.Value).ToFrozenSet();
-        return Done.Instance;
     }
 
     private void AnswerNext()
@@ -165,11 +147,6 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
         return Answered.Instance;
     }
 
-    public sealed record Load
-    {
-        public static readonly Load Instance = new();
-    }
-
     /// <param name="Address">The address that the message was sent to.</param>
     /// <param name="Header">The beginning of the message.</param>
     public sealed record Arrived(MailboxId Mailbox, string Sender, string Address, byte[] Header);
@@ -177,10 +154,5 @@ internal sealed class AutoReplyActor : UntypedActor, IWithTimers
     private sealed record Answered
     {
         public static readonly Answered Instance = new();
-    }
-
-    private sealed record Done
-    {
-        public static readonly Done Instance = new();
     }
 }

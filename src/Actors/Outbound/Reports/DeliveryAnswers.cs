@@ -27,7 +27,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
     internal async ValueTask GiveAsync(
         AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes)
     {
-        responder?.Accepted(message);
+        await (responder?.AcceptedAsync(message) ?? default);
         try
         {
             if (!isSpooled && WantsSuccess(message.Envelope))

@@ -140,9 +140,12 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
         Volatile.Write(ref _failuresInRow, 0);
         var chosen = await new DomainSettingStore(store).FindAsync(domain, cancellationToken);
         var keys = chosen.ToPublish(await store.ListKeysAsync(domain, cancellationToken));
+        using var settings = new SendingStore(store);
         var hosts = _sending.Pools.Count > 0
             && await store.ReadAsync(session => session.FindDomainAsync(domain), cancellationToken) is { } hosted
-                ? _hosts.WithPoolsOf(domain, hosted.Tenant, _sending) : _hosts;
+                ? _hosts.WithPoolsOf(
+                    domain, hosted.Tenant, await settings.WithTenantAsync(_sending, hosted.Tenant, cancellationToken))
+                : _hosts;
         var records = await _records.CheckAsync(
             domain, hosts with { StsId = _endpoints.StsPolicyOf(chosen.MtaStsMode).Id }, keys, cancellationToken);
         var command = context.Hints.Command($"domain dns {domain}");

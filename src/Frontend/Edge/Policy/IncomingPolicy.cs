@@ -42,32 +42,13 @@ internal sealed class IncomingPolicy(
             return isStranger;
         }
 
-        var all = await owners.GetAsync();
-        return all.Count > 0 && (await HasOwnerAsync(all, path, verdict) || (verdict.Expansion is { LeavesTenant: true }
-            && new ListScope(null, verdict.Expansion, neighbour).OwnersOf(verdict.Mailboxes, verdict.Elsewhere)
-                .Any(all.Contains)));
-    }
-
-    private async ValueTask<bool> HasOwnerAsync(HashSet<ListOwner> all, SmtpPath path, RecipientVerdict.Local verdict)
-    {
-        foreach (var mailbox in verdict.Mailboxes)
+        if (!await owners.IsUsedAsync())
         {
-            if (all.Contains(ListOwner.Of(mailbox)))
-            {
-                return true;
-            }
+            return false;
         }
 
-        foreach (var target in verdict.Elsewhere)
-        {
-            if (target.Owner is { } user && all.Contains(ListOwner.Of(user)))
-            {
-                return true;
-            }
-        }
-
-        return path.Domain is { } domain
-            && await directory.FindTenantAsync(domain, CancellationToken.None) is { } tenant
-            && all.Contains(ListOwner.Of(tenant));
+        var tenant = path.Domain is { } domain ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
+        var scope = new ListScope(tenant, verdict.Expansion, neighbour);
+        return (await owners.FilterAsync(scope.OwnersOf(verdict.Mailboxes, verdict.Elsewhere))).Count > 0;
     }
 }

@@ -55,7 +55,6 @@ internal sealed class JunkSorter(
             return InspectionVerdict.Pass.Unchanged;
         }
 
-        var all = await owners.GetAsync();
         var domains = new List<DomainRecord?>();
         foreach (var to in recipients)
         {
@@ -64,12 +63,12 @@ internal sealed class JunkSorter(
 
         // The mail of a user meets only the lists of other tenants.
         var inside = message.Envelope.User?.Tenant;
-        var present = recipients.Zip(domains)
+        var present = await owners.FilterAsync(recipients.Zip(domains)
             .Where(to => inside is null || (to.Second?.Tenant ?? inside) != inside
                 || to.First.Expansion is { LeavesTenant: true })
             .SelectMany(to => new ListScope(to.Second?.Tenant, to.First.Expansion, inside)
                 .OwnersOf(to.First.Mailboxes, to.First.Elsewhere))
-            .Where(owner => all.Contains(owner) && (inside is not { } own || owner != ListOwner.Of(own))).ToHashSet();
+            .Where(owner => inside is not { } own || owner != ListOwner.Of(own)));
         var listing = inside is null && client.Score is { Action: >= ListAction.Junk } score
             ? $"the client is listed by {score.BlockLists}" : null;
         if (present.Count == 0 && listing is null)

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Policy;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
@@ -5,66 +6,44 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Frontend.Edge.Policy;
 
 /// <summary>
-/// Caches which users and tenants have a sender list or a quarantine, so that mail for all others needs no query.
+/// Caches which users and tenants have a sender list or a quarantine, so that mail for all others is not matched.
 /// </summary>
 internal sealed class ListOwners : IDisposable
 {
     /// <summary>Limits the effect of a lost notification, and drops owners whose lists have become empty.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
 
-    private readonly Lock _gate = new();
-    private readonly SenderListStore _store;
+    private readonly OwnerCache _cache;
     private readonly ISqlEngine _engine;
-    private readonly TimeProvider _time;
-    private Task<HashSet<ListOwner>>? _owners;
-    private long _loaded;
 
     public ListOwners(SenderListStore store, ISqlEngine engine, TimeProvider time)
     {
-        (_store, _engine, _time) = (store, engine, time);
+        (_cache, _engine) = (new(store.IsUsedAsync, store.FilterOwnersAsync, Lifetime, time), engine);
         engine.DirectoryChanged += Changed;
 
         // This event follows the first entry of a list, and the restore of a user from a backup.
-        engine.LimitsChanged += Drop;
+        engine.LimitsChanged += _cache.Clear;
     }
 
-    /// <summary>The set is shared, and must not be changed.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public Task<HashSet<ListOwner>> GetAsync()
-    {
-        lock (_gate)
-        {
-            if (_owners is null or { IsCompleted: true, IsCompletedSuccessfully: false }
-                || _time.GetElapsedTime(_loaded) > Lifetime)
-            {
-                (_loaded, _owners) = (_time.GetTimestamp(), LoadAsync());
-            }
+    public ValueTask<bool> IsUsedAsync() => _cache.IsUsedAsync();
 
-            return _owners;
-        }
-    }
+    /// <summary>Returns those of the owners that have a list or a quarantine.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<HashSet<ListOwner>> FilterAsync(IEnumerable<ListOwner> owners) =>
+        [.. (await _cache.FilterAsync(owners.Select(static one => one.Value))).Select(static id => new ListOwner(id))];
 
     public void Dispose()
     {
         _engine.DirectoryChanged -= Changed;
-        _engine.LimitsChanged -= Drop;
+        _engine.LimitsChanged -= _cache.Clear;
     }
-
-    private async Task<HashSet<ListOwner>> LoadAsync() => [.. await _store.ListOwnersAsync(CancellationToken.None)];
 
     private void Changed(string domain)
     {
         if (domain.Length == 0)
         {
-            Drop();
-        }
-    }
-
-    private void Drop()
-    {
-        lock (_gate)
-        {
-            _owners = null;
+            _cache.Clear();
         }
     }
 }

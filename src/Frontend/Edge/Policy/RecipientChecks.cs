@@ -94,14 +94,12 @@ internal sealed class RecipientChecks(
     /// </summary>
     private async ValueTask<SenderEntry?[]> FindEntriesAsync(RecipientQuestion asked, string address)
     {
-        var all = await owners.GetAsync();
         var tenant = asked.To.Domain is { } domain
             ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
         var (to, sender) = (asked.Verdict, new ClaimedSender(address) { IsVerified = true });
         var scope = new ListScope(tenant, to.Expansion, asked.Neighbour);
         var matches = await senders.MatchAsync(
-            [.. scope.OwnersOf(to.Mailboxes, to.Elsewhere).Where(all.Contains).Distinct()], [sender],
-            CancellationToken.None);
+            await owners.FilterAsync(scope.OwnersOf(to.Mailboxes, to.Elsewhere)), [sender], CancellationToken.None);
         return
         [
             .. to.Mailboxes.Select(mailbox => scope.Decide(matches, mailbox, sender)),
