@@ -1,10 +1,54 @@
 using System.Text.Json.Serialization;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Activity;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Audit;
+using MailCluster.Admin.AutoReplies;
+using MailCluster.Admin.Bodies;
+using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Cluster;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Dkim;
+using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.JunkControl;
+using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Pools;
+using MailCluster.Admin.Provisioning;
+using MailCluster.Admin.Quarantine;
+using MailCluster.Admin.Queue;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Relays;
+using MailCluster.Admin.Removed;
+using MailCluster.Admin.Renames;
+using MailCluster.Admin.Restores;
+using MailCluster.Admin.Search;
+using MailCluster.Admin.SecondFactors;
+using MailCluster.Admin.SendAs;
+using MailCluster.Admin.SenderLists;
+using MailCluster.Admin.Sending;
+using MailCluster.Admin.Sessions;
+using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Tokens;
+using MailCluster.Admin.Trace;
+using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Usage;
+using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Users;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Renames;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin;
 
 /// <summary>The entry points of one feature folder.</summary>
 /// <param name="Services">The feature's singletons: its operations, and any store that only it uses.</param>

@@ -1,6 +1,8 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin;
 
 /// <summary>Registers the admin operations and their HTTP API.</summary>
 internal static class AdminServices

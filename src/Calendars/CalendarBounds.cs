@@ -1,3 +1,6 @@
+using MailCluster.Calendars.Dates;
+
+
 namespace MailCluster.Calendars;
 
 /// <summary>Computes the times between which all instances of an object lie, for the index of a calendar.</summary>

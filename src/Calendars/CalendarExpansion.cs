@@ -1,3 +1,6 @@
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
+
 namespace MailCluster.Calendars;
 
 /// <summary>The forms of CALDAV:calendar-data that depend on a time range (RFC 4791 §9.6.5 to §9.6.7).</summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 
 namespace MailCluster.Calendars;
 

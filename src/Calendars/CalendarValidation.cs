@@ -1,4 +1,6 @@
-using static MailCluster.Calendars.ContentProblem;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
+using static MailCluster.Calendars.Content.ContentProblem;
 
 namespace MailCluster.Calendars;
 

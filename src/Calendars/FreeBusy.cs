@@ -1,3 +1,6 @@
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
+
 namespace MailCluster.Calendars;
 
 /// <summary>Collects the busy times of calendar objects within a range (RFC 4791 §7.10).</summary>

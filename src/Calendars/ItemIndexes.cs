@@ -1,4 +1,6 @@
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Dates;
 
 namespace MailCluster.Calendars;
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 
 namespace MailCluster.Calendars;
 

@@ -10,7 +10,7 @@ using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Postgres.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// Combines this node's cluster components: its membership, database stores and links to the other nodes.
@@ -127,7 +127,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         try
         {
             links = new NodeLinks(
-                options.Links, time, meters, loggers.CreateLogger<NodeLinks>());
+                options.Links, time, meters, new CategoryLogger<NodeLinks>(loggers));
             member = new ClusterMember(
                 store,
                 new NodeRegistration(

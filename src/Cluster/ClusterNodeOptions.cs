@@ -1,7 +1,7 @@
 using System.Net;
 using MailCluster.Storage.Postgres;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The part of the configuration that a node needs to join a cluster.</summary>
 internal sealed record ClusterNodeOptions

@@ -5,7 +5,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Shards;
 using ActorSystem = Akka.Actor.ActorSystem;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 internal static class ClusterServices
 {

@@ -7,7 +7,7 @@ using Akka.Streams;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The listening and advertised addresses of the cluster's ActorSystem.</summary>
 /// <param name="Listens">The first address of Cluster.Endpoint.</param>

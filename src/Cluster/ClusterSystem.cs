@@ -5,7 +5,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// The ActorSystem that is a member of the Akka cluster under one lease. It is replaced if other nodes declare this

@@ -4,7 +4,7 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The settings shared by the successive actor systems with which a node joins the cluster.</summary>
 /// <param name="Identity">The node's identity under its first lease. Each later lease has a new incarnation.</param>

@@ -3,7 +3,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// Finds out why a connection was refused. Akka.Remote reports that only to the certificate callback and to its log.

@@ -4,7 +4,7 @@ using Akka.IO;
 using Akka.Remote.Transport.DotNetty;
 using MailCluster.Remote.Certificates;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// This node's certificate and the CA for mutual TLS on links. Host names are not verified; the Introduction identifies

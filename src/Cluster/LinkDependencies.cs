@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The dependencies that all links of a node share.</summary>
 internal sealed record LinkDependencies(

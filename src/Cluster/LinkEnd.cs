@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Why an established link ended.</summary>
 internal enum LinkEnd

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// Tracks why the link to a peer is down. Logs a warning when the reason changes, and then periodically.

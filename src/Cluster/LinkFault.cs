@@ -1,6 +1,6 @@
 using MailCluster.Actors.Cluster.Wire;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Why a link could not be established, for metrics and logs.</summary>
 internal enum LinkFault

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 internal static partial class LinkLog
 {

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Metrics of the links between nodes. All tag values come from fixed sets.</summary>
 internal sealed class LinkMetrics

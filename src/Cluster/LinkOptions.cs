@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Limits and intervals of the links between nodes.</summary>
 internal sealed record LinkOptions

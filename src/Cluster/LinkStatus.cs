@@ -1,6 +1,6 @@
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The status of one link, for the administrator.</summary>
 /// <param name="Address">The peer's advertised address.</param>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The status of the links. <see cref="PeerMonitor"/> writes it, and readers need no lock.</summary>
 internal sealed class LinkTable

@@ -3,7 +3,7 @@ using Akka.Cluster.Sharding;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Tells the region which entity a message is for, and which of the 128 shards that entity lives in.</summary>
 internal sealed class MailExtractor : IMessageExtractor

@@ -7,7 +7,7 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// The shard region. Its entities are the mailboxes (<see cref="MailboxActor"/>), the sources

@@ -2,7 +2,7 @@ using System.Globalization;
 using Akka.Cluster;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>Encodes a node's id and incarnation as an Akka cluster role, such as "node-5-start-17".</summary>
 internal static class MemberIdentity

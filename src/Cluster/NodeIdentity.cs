@@ -2,7 +2,7 @@ using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared.Cluster;
 using Verdict = MailCluster.Actors.Cluster.Wire.IntroductionAnswer.Types.Verdict;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The identity that a node presents to the others.</summary>
 /// <param name="Cluster">See <see cref="ClusterTable"/>.</param>

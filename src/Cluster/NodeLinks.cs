@@ -5,10 +5,11 @@ using Akka.Actor.Setup;
 using Akka.Streams;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
+using MailCluster.Frontend.Cluster;
 using MailCluster.Remote.Certificates;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// This node's side of Akka.Remote, across the actor systems with which it joins the cluster. Call

@@ -8,7 +8,7 @@ using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared.Cluster;
 using Verdict = MailCluster.Actors.Cluster.Wire.IntroductionAnswer.Types.Verdict;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// Tells which nodes of the table are reachable. It introduces this node to each, which checks that both belong to the

@@ -2,7 +2,7 @@ using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The link to one incarnation of another node, as <see cref="PeerMonitor"/> sees it.</summary>
 /// <param name="address">Null if the node's advertised address is invalid.</param>

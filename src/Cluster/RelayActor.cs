@@ -1,7 +1,7 @@
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>The address at which a node receives replies and notifications. It passes them to its sessions.</summary>
 internal sealed class RelayActor(EntityRelay relay) : UntypedActor

@@ -2,7 +2,7 @@ using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Shards;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// The entity for the work of a shard group that belongs to no mailbox: its spool rows and outbound domains. It runs

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Coordination;
 using MailCluster.Actors.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Cluster;

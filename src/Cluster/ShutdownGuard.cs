@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace MailCluster.Frontend.Cluster;
+namespace MailCluster.Cluster;
 
 /// <summary>
 /// Akka.Remote starts a coordinated shutdown whenever an outbound TLS handshake fails, so one peer with a bad

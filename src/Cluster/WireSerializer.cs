@@ -7,6 +7,7 @@ using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Shards;
+using MailCluster.Cluster;
 
 namespace MailCluster.Frontend.Cluster;
 

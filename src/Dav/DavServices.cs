@@ -3,8 +3,8 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Uploads;
 using MailCluster.Calendars.Scheduling;
-using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Dav;

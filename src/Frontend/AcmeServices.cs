@@ -1,11 +1,11 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Web;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Acme;
 using MailCluster.Remote.Dns;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 
 namespace MailCluster.Frontend;

@@ -5,6 +5,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
@@ -15,14 +16,19 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin;
+using MailCluster.Admin.Audit;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Uploads;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
-using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
@@ -106,7 +112,7 @@ internal static class Composition
         AdvertisedAddress = options.AdvertisedAddress!,
         AcceptsMailWhenCutOff = options.Cluster.AcceptMailWhenCutOff,
         LeaseDuration = options.Cluster.LeaseDuration,
-        Links = Cluster.LinkOptions.For(options.Cluster.LeaseDuration) with
+        Links = MailCluster.Cluster.LinkOptions.For(options.Cluster.LeaseDuration) with
         {
             Tls = options.Cluster.MutualTls
                 ? new(options.Cluster.CertificateFile!, options.Cluster.KeyFile!, options.Cluster.CaFile!)
@@ -122,7 +128,7 @@ internal static class Composition
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "mailcluster" });
         var services = builder.Services;
         services.AddSingleton(time);
-        services.AddSingleton(foundation.Loggers);
+        services.AddSingleton(foundation.Loggers).AddSingleton(typeof(ILogger<>), typeof(CategoryLogger<>));
         services.AddSingleton(foundation.Meters);
         services.AddSingleton(foundation.Exporter);
         services.AddSingleton(options);
@@ -260,7 +266,7 @@ internal static class Composition
             provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>(),
             provider.GetRequiredService<LocalCopies>())
         {
-            Quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>(),
+            Quarantine = provider.GetRequiredService<QuarantineSize>(),
             Notices = provider.GetRequiredService<Actors.Sending.LimitNotices>(),
         });
 

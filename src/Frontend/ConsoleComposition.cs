@@ -1,6 +1,7 @@
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Web;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
@@ -16,7 +17,7 @@ internal static class ConsoleComposition
         services.AddSingleton(static provider =>
         {
             var spool = provider.GetRequiredService<ISpoolStore>();
-            var quarantine = provider.GetRequiredService<Actors.Policy.QuarantineSize>();
+            var quarantine = provider.GetRequiredService<QuarantineSize>();
             return new ActivityRecorder(
                 provider.GetRequiredService<IActivityStore>(), () => quarantine.Queued(spool.Count),
                 provider.GetRequiredService<MailTraceOptions>(), provider.GetRequiredService<TimeProvider>());

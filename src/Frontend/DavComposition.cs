@@ -1,5 +1,5 @@
+using MailCluster.Admin.Web;
 using MailCluster.Dav;
-using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Directories;
 using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Stores;
 

@@ -1,4 +1,7 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Renames;
+using MailCluster.Admin.Restores;
+using MailCluster.Admin.Sessions;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
 

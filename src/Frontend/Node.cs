@@ -4,16 +4,19 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Nodes;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
-using MailCluster.Frontend.Cluster;
 using MailCluster.Frontend.Edge;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
@@ -69,10 +72,10 @@ internal sealed class Node(
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<DavMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
-        _ = app.Services.GetRequiredService<Actors.Policy.PolicyMetrics>();
+        _ = app.Services.GetRequiredService<PolicyMetrics>();
         _ = app.Services.GetRequiredService<AcmeMetrics>();
         _ = app.Services.GetRequiredService<Storage.Bodies.BodyStorage>();
-        _ = app.Services.GetRequiredService<Admin.DirectoryMetrics>();
+        _ = app.Services.GetRequiredService<DirectoryMetrics>();
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.
@@ -103,7 +106,7 @@ internal sealed class Node(
         {
             // Register the handlers for requests from other nodes before the node joins.
             _ = (app.Services.GetRequiredService<MessageImporter>(), app.Services.GetRequiredService<Maildrops>());
-            _ = app.Services.GetRequiredService<Admin.NodeQuestions>();
+            _ = app.Services.GetRequiredService<NodeQuestions>();
             await cluster.StartAsync(
                 app.Services.GetRequiredService<ShardActors>(), app.Services.GetRequiredService<IShardResidents>(),
                 foundation.Loggers, foundation.Meters, app.Lifetime.StopApplication, cancellationToken);
@@ -114,7 +117,7 @@ internal sealed class Node(
         _ = app.Services.GetRequiredService<QuietCollection>();
         app.Services.GetRequiredService<RetentionSweep>().Start();
         app.Services.GetRequiredService<MailTrace>().Start();
-        app.Services.GetRequiredService<Admin.DirectorySchedule>().Start();
+        app.Services.GetRequiredService<DirectorySchedule>().Start();
         app.Services.GetRequiredService<NodeStatus>().Serve();
     }
 

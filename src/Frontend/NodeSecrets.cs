@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;

@@ -1,10 +1,10 @@
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound.Reports;
-using MailCluster.Actors.Policy;
-using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Admin.Quarantine;
+using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Options;
-using MailCluster.Remote.Lists;
-using MailCluster.Remote.Relay;
+using MailCluster.Remote.BlockLists;
+using MailCluster.Remote.RelayDomains;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend;

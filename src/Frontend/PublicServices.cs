@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Discovery;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;

@@ -1,5 +1,6 @@
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Uploads;
 using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import;

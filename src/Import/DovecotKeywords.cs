@@ -1,5 +1,5 @@
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Uploads;
 
 namespace MailCluster.Import;
 

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Uploads;
 using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Import;

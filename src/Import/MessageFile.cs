@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Uploads;
 
 namespace MailCluster.Import;
 

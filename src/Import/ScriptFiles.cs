@@ -1,6 +1,6 @@
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Sieve;
 
 namespace MailCluster.Import;
 

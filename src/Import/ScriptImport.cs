@@ -1,6 +1,6 @@
 using MailCluster.Actors.Sieve;
-using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Sieve;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Import;

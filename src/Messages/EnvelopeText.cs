@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
-using MailCluster.Messages.Surrogates;
+using MailCluster.Messages.Downgrading;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;

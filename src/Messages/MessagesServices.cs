@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Messages.Surrogates;
+using MailCluster.Messages.Downgrading;
 
 namespace MailCluster.Messages;
 

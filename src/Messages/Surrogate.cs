@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Messages.Surrogates;
+using MailCluster.Messages.Downgrading;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit;

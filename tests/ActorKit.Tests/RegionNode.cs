@@ -9,7 +9,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;

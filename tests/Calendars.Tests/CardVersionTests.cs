@@ -1,3 +1,4 @@
+using MailCluster.Calendars.Cards;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;
 

@@ -1,5 +1,7 @@
 using System.Text;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Files;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Shared;
 using Xunit;

@@ -1,4 +1,6 @@
 using System.Text;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Content;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Scheduling;
+using MailCluster.Calendars.Dates;
 using MailCluster.Calendars.Scheduling;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Calendars.Dates;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using MailCluster.Calendars.Dates;
 using Xunit;
 
 namespace MailCluster.Calendars.Tests;

@@ -1,4 +1,6 @@
 using MailCluster.Actors.Scheduling;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using MailCluster.Calendars.Scheduling;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;

@@ -1,3 +1,4 @@
+using MailCluster.Calendars.Dates;
 using Xunit;
 using static MailCluster.Calendars.Tests.Samples;
 

@@ -285,7 +285,7 @@ public sealed class AccountDirectory : IDisposable
             new(RouteKind.Forward, tenant, first.Account?.Id ?? default));
         while (expansion.TryNext(out var target))
         {
-            var mayPassOn = Policy.RelayTarget.Accepts(target.Name.LocalPart);
+            var mayPassOn = JunkControl.RelayTarget.Accepts(target.Name.LocalPart);
             if (await FindDomainAsync(target.Name.Domain, cancellationToken) is not { } domain)
             {
                 // The next server might take a local part that the sender has chosen for a route to another domain.

@@ -77,7 +77,7 @@ public sealed partial class Spool
     }
 
     /// <summary>The rows that the metrics do not count as queued.</summary>
-    internal Policy.QuarantineSize? Quarantine { get; init; }
+    internal JunkControl.QuarantineSize? Quarantine { get; init; }
 
     /// <summary>If null, users are not told about sending limits.</summary>
     internal LimitNotices? Notices { get; init; }

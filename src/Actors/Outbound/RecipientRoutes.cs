@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

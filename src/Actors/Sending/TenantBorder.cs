@@ -1,5 +1,5 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Activity;
 
 /// <summary>The commands "activity" and "user logins".</summary>
 internal static class ActivityCommand

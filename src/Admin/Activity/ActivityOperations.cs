@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Activity;
 
 /// <summary>
 /// Shows what all nodes counted in the last hours, and the recent logins of a user. The last minute of other nodes is
@@ -12,7 +15,7 @@ namespace MailCluster.Frontend.Admin;
 internal sealed class ActivityOperations(
     CallerDirectory lookup, IActivityStore store, ActivityRecorder recorder, LoginRecorder logins, ISpoolStore spool,
     TimeProvider time,
-    Actors.Policy.QuarantineSize quarantine)
+    QuarantineSize quarantine)
 {
     private const int TopCount = 15;
 

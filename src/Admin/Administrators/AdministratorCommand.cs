@@ -1,7 +1,9 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Users;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Administrators;
 
 /// <summary>The "admin" commands.</summary>
 internal static class AdministratorCommand

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Administrators;
 
 /// <summary>The routes of <see cref="AdministratorOperations"/>.</summary>
 internal static class AdministratorEndpoints

@@ -1,8 +1,11 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sending;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Administrators;
 
 /// <summary>
 /// Manages the people who log in to the console as host administrator, tenant administrator or help desk.

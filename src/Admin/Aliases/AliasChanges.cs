@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Aliases;
 
 /// <summary>Changes the targets of an existing alias.</summary>
 internal sealed class AliasChanges(

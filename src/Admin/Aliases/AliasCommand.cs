@@ -1,8 +1,11 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Provisioning;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Aliases;
 
 internal static class AliasCommand
 {

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
@@ -9,7 +8,3 @@ public sealed record AliasView(
     [property: Description("Only in the response to addAlias: targets that cannot receive mail")]
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     IReadOnlyList<string>? Warnings = null);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<AliasView>))]
-internal sealed partial class AliasJson : JsonSerializerContext;

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Aliases;
 
 internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets)
 {

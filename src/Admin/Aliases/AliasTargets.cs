@@ -1,9 +1,10 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Smtp;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Aliases;
 
 /// <summary>Checks the targets of an alias, of forwarding or of an imported alias.</summary>
 internal sealed class AliasTargets(CallerDirectory lookup, AccountDirectory accounts, OutboundOptions outbound)

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.AppPasswords;
 
 /// <summary>The "app-password" commands, which manage per-device passwords.</summary>
 internal static class AppPasswordCommand

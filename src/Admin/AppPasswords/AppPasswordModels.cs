@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -14,9 +12,3 @@ public sealed record NewAppPassword(
 
 public sealed record MadeAppPassword(
     string Name, [property: Description("Returned only once; it cannot be read again")] string Password);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<AppPasswordView>))]
-[JsonSerializable(typeof(NewAppPassword))]
-[JsonSerializable(typeof(MadeAppPassword))]
-internal sealed partial class AppPasswordJson : JsonSerializerContext;

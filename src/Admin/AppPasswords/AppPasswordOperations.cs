@@ -1,8 +1,10 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.AppPasswords;
 
 /// <summary>Manages app passwords: one password per device, each of which can be revoked on its own.</summary>
 internal sealed class AppPasswordOperations(

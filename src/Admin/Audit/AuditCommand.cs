@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Audit;
 
 /// <summary>The "audit" command.</summary>
 internal static class AuditCommand

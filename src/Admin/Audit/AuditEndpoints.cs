@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Audit;
 
 /// <summary>The route of <see cref="AuditOperations"/>.</summary>
 internal static class AuditEndpoints

@@ -2,8 +2,10 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Audit;
 
 internal sealed record AuditView(
     long Id,

@@ -1,7 +1,10 @@
 using System.Globalization;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sending;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Audit;
 
 /// <summary>Reads the audit log. A tenant sees its own entries, and a user those about the user's mailbox.</summary>
 internal sealed class AuditOperations(CallerDirectory lookup, AuditLog log)

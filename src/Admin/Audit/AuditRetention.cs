@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Hosting;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Audit;
 
 /// <summary>The retention limits of the audit log.</summary>
 internal sealed record AuditLimits(TimeSpan KeepFor, int PerTenantMax)

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Bodies;
 
 /// <summary>The subcommands of "store" that call a running node: status, move, audit and claim.</summary>
 internal sealed class BodyCommands(Terminal terminal)

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Bodies;
 
 /// <summary>The routes of <see cref="BodyOperations"/>.</summary>
 internal static class BodyEndpoints

@@ -1,9 +1,10 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Bodies;
 
 /// <param name="Rate">Bytes of mail per second, or null for the default.</param>
 internal sealed record StoreAuditRequest(bool IsQuick, bool DeletesOrphans, long? Rate);

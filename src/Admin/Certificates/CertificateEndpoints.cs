@@ -1,6 +1,8 @@
 using System.ComponentModel;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Certificates;
 
 /// <summary>The routes of <see cref="CertificateOperations"/>.</summary>
 internal static class CertificateEndpoints

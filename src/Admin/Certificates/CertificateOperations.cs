@@ -1,10 +1,11 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Certificates;
 
 /// <summary>Shows the state of the certificates from the ACME CA, and requests renewals.</summary>
 /// <param name="accounts">Null if ACME is off.</param>

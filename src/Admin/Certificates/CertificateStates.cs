@@ -1,7 +1,7 @@
 using System.Globalization;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Certificates;
 
 /// <summary>Derives each name's state and its explanation, for commands, pages, doctor and metrics alike.</summary>
 internal sealed class CertificateStates(AcmeAccount account, DateTimeOffset now)

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Cluster;
 
 /// <summary>The routes of <see cref="ClusterOperations"/>.</summary>
 internal static class ClusterEndpoints

@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -22,7 +20,3 @@ public sealed record ClusterView(
     int Shards,
     [property: Description("Shards that are being handed to another node")] int Moving,
     [property: Description("Shards that no node owns")] int Unowned);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(ClusterView))]
-internal sealed partial class ClusterJson : JsonSerializerContext;

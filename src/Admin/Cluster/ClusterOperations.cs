@@ -1,8 +1,10 @@
 using MailCluster.Actors.Cluster;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Admin.Operations;
+using MailCluster.Cluster;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Cluster;
 
 /// <summary>Shows the cluster and drains its nodes. Any node can do both.</summary>
 /// <param name="cluster">Null on a single node.</param>

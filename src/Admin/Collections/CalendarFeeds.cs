@@ -2,12 +2,14 @@ using System.Globalization;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Calendars;
+using MailCluster.Admin.Web;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Files;
 using MailCluster.Shared;
 using MailCluster.Storage.Collections;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>Serves published calendars at /calendars/SECRET.ics, without a login.</summary>
 internal sealed class CalendarFeeds(PublicationStore publications, ICollectionStore store)

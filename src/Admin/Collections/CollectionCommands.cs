@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Actors.Collections;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>The "calendar" and "contacts" commands, and their subcommands of "export".</summary>
 internal sealed class CollectionCommands(CollectionKind kind)

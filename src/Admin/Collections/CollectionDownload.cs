@@ -1,9 +1,9 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Calendars;
+using MailCluster.Calendars.Files;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>Sends a collection as one file, while it is read from the store.</summary>
 internal sealed class CollectionDownload(ICollectionStore store, Collection collection, CollectionFile file) : IResult

@@ -1,7 +1,9 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>The routes of <see cref="CollectionOperations"/> and <see cref="CollectionTransfers"/>.</summary>
 internal static class CollectionEndpoints

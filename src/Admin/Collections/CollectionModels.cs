@@ -2,8 +2,9 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Collections;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 internal sealed record CollectionView(
     [property: Description("calendars or contacts")] string Kind,

@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Collections;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>A user's collections of one kind, and the one that a request has named, if any.</summary>
 internal sealed record CollectionTarget(AccountRecord User, CollectionKind Kind, ImmutableArray<Collection> All)

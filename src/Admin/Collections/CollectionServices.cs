@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage.Collections;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>Registers the storage of calendars and address books. Nothing is created until it is used.</summary>
 internal static class CollectionServices

@@ -1,9 +1,11 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Calendars;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
+using MailCluster.Calendars.Files;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <summary>Imports and exports calendars and address books as files. An import sends no invitations.</summary>
 internal sealed class CollectionTransfers(

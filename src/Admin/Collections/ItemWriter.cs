@@ -3,9 +3,10 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Calendars;
+using MailCluster.Admin.Operations;
+using MailCluster.Calendars.Files;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Collections;
 
 /// <param name="Source">Names the item if it is skipped.</param>
 internal sealed record NewItem(byte[] Data, ItemIndex Index, bool IsScheduled, SkippedItem Source)

@@ -2,9 +2,11 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>The command line's client for the admin API. Every refusal becomes a message and an exit code.</summary>
 internal sealed class AdminClient : IDisposable

@@ -1,7 +1,6 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Creates a command that calls the admin API of the target node.</summary>
 internal delegate Command AdminCommandFactory(Terminal terminal, AdminTarget target);

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>The settings of the local node that admin commands use by default.</summary>
 internal sealed record NodeSettings(IPEndPoint Endpoint, string TokenFile, int ScramIterations);

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Attaches examples to commands, for --help and the man page. A test requires one per command.</summary>
 internal static class CommandExamples

@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>The help of the program itself, which lists its commands under headings.</summary>
 internal static class CommandOverview

@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Asks for confirmation before a deletion. Scripts are not asked.</summary>
 internal sealed class Confirmation

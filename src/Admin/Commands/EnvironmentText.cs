@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>
 /// Reads environment variables. A value that was filled from a file, as container secrets are, often ends in a newline

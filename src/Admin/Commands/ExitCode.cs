@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>The program's exit codes, from BSD's sysexits.h.</summary>
 internal static class ExitCode

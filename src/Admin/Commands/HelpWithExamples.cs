@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Prints a command's --help text, followed by its examples.</summary>
 internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLineAction

@@ -1,6 +1,6 @@
 using Spectre.Console;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Shows the progress of long work: a bar on a terminal, and otherwise a line at every tenth.</summary>
 internal static class ProgressDisplay

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Parses and formats times on the command line.</summary>
 internal static class TimeText

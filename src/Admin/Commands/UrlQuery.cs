@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Commands;
 
 /// <summary>Builds a path with a query string. Null values are omitted.</summary>
 internal sealed class UrlQuery(string path)

@@ -6,7 +6,7 @@ using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Talks to a tenant's directory. Every failure of the directory is an <see cref="LdapException"/>.</summary>
 internal sealed class DirectoryClient(

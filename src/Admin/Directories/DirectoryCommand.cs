@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Users;
 using Spectre.Console;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>The "directory" commands.</summary>
 internal static class DirectoryCommand

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <param name="Key">
 /// The entry's permanent id: the attribute's name, a colon, and its value in hexadecimal. Empty if it has none.

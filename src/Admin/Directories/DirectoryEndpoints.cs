@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Directories;
 
 /// <summary>The routes of <see cref="DirectoryOperations"/>.</summary>
 internal static class DirectoryEndpoints

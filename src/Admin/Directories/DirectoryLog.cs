@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 internal static partial class DirectoryLog
 {

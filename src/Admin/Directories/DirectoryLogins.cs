@@ -5,7 +5,7 @@ using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>
 /// Checks passwords at the tenants' directories. Each tenant has its own limits, and a waiting login holds no thread

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 internal sealed class DirectoryMetrics
 {

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Applies a request to a directory's settings, and validates the result.</summary>
 internal static class DirectoryRequestRules

@@ -1,9 +1,10 @@
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>
 /// Starts the syncs that are due. Every node runs a schedule, and the claim in the store decides which node syncs. It

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Says which entries are users and groups, and what their attributes mean.</summary>
 internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveDirectory)

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Users;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>The "directory set" command.</summary>
 internal sealed class DirectorySetCommand

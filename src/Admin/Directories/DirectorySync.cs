@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Runs syncs: it reads the whole directory, makes a plan, and then writes the plan in batches.</summary>
 internal sealed class DirectorySync(

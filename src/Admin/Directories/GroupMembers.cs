@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Finds the recipients of groups, including those of nested groups.</summary>
 internal sealed class GroupMembers

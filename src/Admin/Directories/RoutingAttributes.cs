@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>The attributes by which other mail servers redirect or restrict mail.</summary>
 internal static class RoutingAttributes

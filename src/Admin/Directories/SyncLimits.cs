@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>
 /// Decides whether a sync takes away so much that the directory has probably shown only a part of itself.

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Lists the steps that make a tenant match its directory. It does no I/O.</summary>
 internal sealed class SyncPlan

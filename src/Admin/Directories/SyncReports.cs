@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Directories;
 
 /// <summary>Describes the steps of a sync for reports and the audit log.</summary>
 internal static class SyncReports

@@ -3,7 +3,7 @@ using System.Text;
 using System.Xml.Linq;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>A configuration profile for mail, calendars and contacts. It contains no password.</summary>
 internal static class AppleProfile

@@ -1,7 +1,8 @@
 using System.Xml;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>An address from a discovery request. It is well-formed and can be written in XML.</summary>
 /// <param name="Domain">With A-labels.</param>

@@ -1,4 +1,6 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>Lists what a user enters into a mail client.</summary>
 internal sealed class ClientSettingsOperations(CallerDirectory lookup, PublicEndpoints endpoints)

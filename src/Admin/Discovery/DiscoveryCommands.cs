@@ -1,7 +1,7 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>The "user client-settings" and "domain mta-sts" commands.</summary>
 internal static class DiscoveryCommands

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>The routes of <see cref="ClientSettingsOperations"/> and <see cref="MtaStsOperations"/>.</summary>
 internal static class DiscoveryEndpoints

@@ -4,10 +4,11 @@ using System.Xml;
 using System.Xml.Linq;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Web;
 using MailCluster.Shared.Text;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>
 /// Answers the requests by which mail clients find their settings and senders find a domain's MTA-STS policy. They need

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>Caches the settings of domains for discovery requests, which anybody can send.</summary>
 internal sealed class HostedDomains

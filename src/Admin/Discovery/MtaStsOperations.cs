@@ -1,8 +1,9 @@
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 /// <summary>Manages the mode of the MTA-STS policy that the host serves for a domain (RFC 8461 §5).</summary>
 internal sealed class MtaStsOperations(

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Remote.Policy;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Discovery;
 
 internal enum ClientProtocol
 {

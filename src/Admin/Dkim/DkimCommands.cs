@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using MailCluster.Remote.Signing;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>The "domain key import" and "domain key settings" commands.</summary>
 internal static class DkimCommands

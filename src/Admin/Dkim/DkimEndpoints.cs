@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>The routes of <see cref="DkimOperations"/>.</summary>
 internal static class DkimEndpoints

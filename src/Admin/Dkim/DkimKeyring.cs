@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>
 /// Moves a domain's DKIM keys through their life: pending until DNS shows the record, signing, and replaced by a newer

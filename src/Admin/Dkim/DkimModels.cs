@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>The values of <see cref="SigningKeyView.State"/>.</summary>
 internal static class DkimKeyState

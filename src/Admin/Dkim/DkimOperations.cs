@@ -1,9 +1,11 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>Imports DKIM keys, and manages a domain's algorithms and rotation schedule.</summary>
 internal sealed class DkimOperations(

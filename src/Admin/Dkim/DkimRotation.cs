@@ -1,10 +1,12 @@
 using System.Security.Cryptography;
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Hosting;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Dkim;
 
 /// <summary>
 /// Rotates DKIM keys on schedule. Every node runs it, and the one that moves a domain's due time does that domain's

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.DomainClaims;
 
 /// <summary>The "domain" subcommands for domains that wait for proof or approval.</summary>
 internal static class DomainClaimCommand

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.DomainClaims;
 
 /// <summary>The routes of <see cref="DomainClaimOperations"/>. A tenant's addDomain request creates a claim.</summary>
 internal static class DomainClaimEndpoints

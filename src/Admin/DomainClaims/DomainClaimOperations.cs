@@ -1,9 +1,11 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.DomainClaims;
 
 /// <summary>
 /// Manages the domains that tenants ask for. A claim becomes a domain after proof by DNS or the host's approval. Until

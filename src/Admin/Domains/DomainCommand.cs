@@ -1,7 +1,9 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Domains;
 
 internal static class DomainCommand
 {

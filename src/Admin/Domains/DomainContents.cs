@@ -1,6 +1,7 @@
 using System.Globalization;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Domains;
 
 /// <summary>What would be deleted together with a domain.</summary>
 /// <param name="Users">Addresses, without the postmaster that every domain has.</param>

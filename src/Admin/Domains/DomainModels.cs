@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.DomainClaims;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -20,8 +20,3 @@ public sealed record NewDomain(
     [property: Description("Host name syntax (RFC 5321 §4.1.2), A-labels or U-labels")] string Name,
     [property: Description("The tenant that owns the domain; created if it does not exist. Default: the domain's name")]
     string? Tenant = null);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<DomainView>))]
-[JsonSerializable(typeof(NewDomain))]
-internal sealed partial class DomainJson : JsonSerializerContext;

@@ -1,10 +1,14 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Domains;
 
 internal sealed class DomainOperations(
     CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys,

@@ -1,7 +1,12 @@
 using System.Globalization;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Domains;
 
 /// <summary>Everything that "domain remove" is about to delete, as read through the API.</summary>
 /// <param name="Users">Includes the postmaster.</param>

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Exports;
 
 internal static class ExportCommand
 {

@@ -1,8 +1,8 @@
 using System.Formats.Tar;
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Exports;
 
 /// <summary>Unpacks an export into a directory while it is downloaded. Only the owner may read the files.</summary>
 internal sealed class ExportDirectory

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Exports;
 
 /// <summary>The routes of <see cref="ExportOperations"/>.</summary>
 internal static class ExportEndpoints

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Exports;
 
 /// <summary>
 /// Exports a mailbox or a tenant. An export reveals mail, so it needs the permission to change what it contains, which

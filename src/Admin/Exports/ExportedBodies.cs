@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Exports;
 
 /// <summary>Reads the messages of one export, one at a time and in pieces, and counts them.</summary>
 internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancellationToken)

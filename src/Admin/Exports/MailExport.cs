@@ -6,11 +6,13 @@ using System.Text.Json;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Sieve;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Exports;
 
 /// <summary>The contents of an export.</summary>
 /// <param name="User">The only user to export, or null for all users of the domains.</param>

@@ -3,7 +3,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Exports;
 
 /// <summary>
 /// Writes folders as Maildir++, with Dovecot's files for UIDs, keywords and subscriptions. Messages keep every byte,

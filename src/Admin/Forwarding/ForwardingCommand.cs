@@ -1,7 +1,8 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Forwarding;
 
 /// <summary>The "user forward" command.</summary>
 internal static class ForwardingCommand

@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -15,8 +13,3 @@ public sealed record NewForwarding(
     [property: Description("Whether the user's own mailbox also gets the mail")] bool KeepsCopy = false,
     [property: Description("Replaces existing forwarding to other targets, which is otherwise a conflict")]
     bool Replaces = false);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(ForwardingView))]
-[JsonSerializable(typeof(NewForwarding))]
-internal sealed partial class ForwardingJson : JsonSerializerContext;

@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Forwarding;
 
 /// <summary>
 /// Manages the forwarding of a user's mail. Forwarding is an alias with the user's own address, which takes precedence

@@ -2,7 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>The OpenAPI document at /openapi/v1.json.</summary>
 internal static class AdminDocument

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>The routes of the admin API. Every route requires a token.</summary>
 internal static class AdminEndpoints

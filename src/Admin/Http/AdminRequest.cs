@@ -1,4 +1,6 @@
 using System.Text;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Web;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing.Patterns;
@@ -6,7 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>Holds the caller of one HTTP request, so that a handler can take it as a parameter.</summary>
 internal sealed class RequestCaller

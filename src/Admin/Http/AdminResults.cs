@@ -1,6 +1,7 @@
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>Turns the result of an operation into an HTTP response. Refusals are problem details (RFC 9457).</summary>
 internal static class AdminResults

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Primitives;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>
 /// Maps the admin API and its OpenAPI document at the first request for either. Most nodes only get health and metrics

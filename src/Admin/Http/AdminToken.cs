@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Storage;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>
 /// The bearer token of the admin API (RFC 6750). Its file has one line and is readable only by its owner.

@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>Creates API tokens, and finds the caller of a bearer token.</summary>
 internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvider time)

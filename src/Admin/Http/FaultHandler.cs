@@ -4,7 +4,7 @@ using MailCluster.Storage.Secrets;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Http;
 
 /// <summary>
 /// Answers 400 for a request that cannot be read, and 503 when the store is unavailable. Any other exception is a bug

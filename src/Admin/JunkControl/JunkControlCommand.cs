@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Quarantine;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.JunkControl;
 
 /// <summary>The "junk" command.</summary>
 internal static class JunkControlCommand

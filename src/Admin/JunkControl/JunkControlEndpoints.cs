@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.JunkControl;
 
 /// <summary>The routes of <see cref="JunkControlOperations"/>.</summary>
 internal static class JunkControlEndpoints

@@ -1,10 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Actors.Policy;
-using MailCluster.Remote.Lists;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Admin.Operations;
+using MailCluster.Remote.BlockLists;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.JunkControl;
 
 /// <summary>Shows the state of the DNS lists and of greylisting, which are set in the configuration file.</summary>
 internal sealed class JunkControlOperations(

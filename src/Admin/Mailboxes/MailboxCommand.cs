@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Mailboxes;
 
 internal static class MailboxCommand
 {

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Mailboxes;
 
 /// <summary>The routes of <see cref="MailboxOperations"/>.</summary>
 internal static class MailboxEndpoints

@@ -1,7 +1,10 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Mailboxes;
 
 internal sealed class MailboxOperations(CallerDirectory lookup, IDirectoryStore directory, MailboxQuotas quotas)
 {

@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Nodes;
 
 /// <summary>
 /// Answers one kind of question from this node's memory. Register it as a keyed singleton whose key is the kind. It is

@@ -8,7 +8,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>The step that a console login needs after the password.</summary>
 internal enum SecondStep

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Looks up tenants, domains and users for a caller. An object of another tenant is reported as missing (null), so that

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 internal static class GeneratedPassword
 {

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>The role and tenant of a new administrator or token. They are never more than the caller has.</summary>
 internal sealed record Grant(Role Role, TenantScope Tenant)

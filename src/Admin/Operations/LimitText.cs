@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Parses a limit: a quantity, "none" (the value is <see cref="MailboxLimits.None"/>) or "inherit" (the value is null).

@@ -2,7 +2,7 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Validates the domains and addresses that an administrator enters. The rules are stricter than SMTP's: a local part

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>Lists names in a message without letting the message grow with their number.</summary>
 internal static class NameList

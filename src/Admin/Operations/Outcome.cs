@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>The result of an operation: a value or a refusal.</summary>
 internal sealed class Outcome<T>

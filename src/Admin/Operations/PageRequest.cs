@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Globalization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
-
-/// <param name="Next">Pass it as "after" to get the next page. Null on the last page.</param>
-public sealed record Page<T>(IReadOnlyList<T> Items, string? Next);
+namespace MailCluster.Admin.Operations;
 
 /// <summary>Selects one page of a list.</summary>
 internal readonly record struct PageRequest(

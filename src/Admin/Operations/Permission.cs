@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// The kinds of work that <see cref="Caller.Require"/> grants by role. <see cref="CallerDirectory"/> decides which

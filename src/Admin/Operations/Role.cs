@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>The roles, from the weakest to the strongest. The numbers are stored.</summary>
 internal enum Role

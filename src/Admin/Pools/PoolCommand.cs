@@ -1,7 +1,7 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Pools;
 
 /// <summary>The "pool" commands.</summary>
 internal static class PoolCommand

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Pools;
 
 /// <summary>The routes of <see cref="PoolOperations"/>.</summary>
 internal static class PoolEndpoints

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Pools;
 
 internal sealed record NewPoolAddress(
     [property: Description("An IPv4 or IPv6 address of a node")] string Address,

@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Admin.Nodes;
+using MailCluster.Cluster;
 using MailCluster.Remote.Signing;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Pools;
 
 /// <summary>Answers which of the given source addresses this node can send from.</summary>
 internal sealed class SourceAddressAnswerer(LocalAddresses addresses, OutboundOptions options) : INodeAnswerer

@@ -3,10 +3,13 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sending;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Pools;
 
 /// <summary>Manages the pools of source addresses. <see cref="SendingOperations"/> assigns them.</summary>
 internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, OutboundOptions options)

@@ -1,6 +1,13 @@
+using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Cluster;
+using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Provisioning;
 
 /// <summary>The routes of <see cref="ProvisioningOperations"/>, and the GET routes of single items of a list.</summary>
 internal static class ProvisioningEndpoints

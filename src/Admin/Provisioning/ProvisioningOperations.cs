@@ -1,10 +1,19 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.SecondFactors;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Users;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Provisioning;
 
 /// <summary>
 /// Brings a resource into the requested state, whether or not it exists. The other operations do the work, with their

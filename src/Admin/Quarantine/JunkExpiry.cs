@@ -1,10 +1,10 @@
 using System.Threading.Channels;
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Hosting;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quarantine;
 
 /// <summary>
 /// Deletes expired mail from the quarantine, and expired junk from the queue. Several nodes may do so at once. While

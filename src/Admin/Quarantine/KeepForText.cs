@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quarantine;
 
 /// <summary>Writes a duration as an administrator would type it.</summary>
 internal static class KeepForText

@@ -1,4 +1,8 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.JunkControl;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Quarantine;
 
 /// <summary>The routes of <see cref="QuarantineOperations"/>.</summary>
 internal static class QuarantineEndpoints

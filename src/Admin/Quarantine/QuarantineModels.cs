@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quarantine;
 
 internal sealed record QuarantineSettings(
     [property: Description("Quarantines the tenant's junk instead of delivering it to Junk folders")] bool Enabled,

@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quarantine;
 
 /// <summary>
 /// Manages the tenants' quarantines. Entries show subjects and headers, so only administrators can read them, and the

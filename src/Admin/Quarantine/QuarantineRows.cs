@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Delivery;
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -8,7 +8,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quarantine;
 
 /// <summary>
 /// Moves message copies into and out of the quarantine. A copy leaves in the commit that deletes its spool row, so it

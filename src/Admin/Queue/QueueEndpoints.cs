@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Queue;
 
 /// <summary>The routes of <see cref="QueueOperations"/>.</summary>
 internal static class QueueEndpoints

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Remote;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Queue;
 
 /// <summary>
 /// Adds domain failures to queue entries. A failure to reach a domain is stored once, not in each of its entries.

@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -28,23 +26,3 @@ public sealed record RetriedView(long Retried);
 public sealed record QueueChangeView(long Changed);
 
 public sealed record QueueReasonView([property: Description("Why the message is still queued")] string Why);
-
-/// <summary>Selects queue entries. An entry must match every value that is not null.</summary>
-internal readonly record struct QueueRequest(
-    [property: Description("Only messages for this user's mailbox")] string? Mailbox,
-    [property: Description("Only messages sent to this address, which may be an alias")] string? Recipient,
-    [property: Description("Only messages sent to this domain")] string? Domain,
-    [property: Description("Only held messages")] bool? Held,
-    [property: Description("Only messages sent by this user")] string? User);
-
-/// <summary>Selects held messages to release or remove.</summary>
-internal readonly record struct HeldRequest(
-    [property: Description("The user who logged in to send them. Default: all users")] string? User,
-    [property: Description("Sends a bounce for each removed message. Default: false")] bool? Return);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<QueuedView>))]
-[JsonSerializable(typeof(RetriedView))]
-[JsonSerializable(typeof(QueueChangeView))]
-[JsonSerializable(typeof(QueueReasonView))]
-internal sealed partial class QueueJson : JsonSerializerContext;

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Queue;
 
 /// <summary>Manages accepted messages that have not yet reached their mailbox or their remote server.</summary>
 internal sealed class QueueOperations(

@@ -4,9 +4,10 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Queue;
 
 /// <summary>Commits an administrator's changes to the queue and notifies the actors that deliver the mail.</summary>
 internal sealed class QueueWrites(

@@ -1,9 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Quotas;
 
 internal static class QuotaCommand
 {

@@ -1,6 +1,5 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
+using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -22,8 +21,3 @@ public sealed record NewLimits(
     string? Warning = null,
     [property: Description("How long messages are kept: 1 to 36500 days (also as 30d, 4w or 1y), none or inherit")]
     string? Retention = null);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(QuotaView))]
-[JsonSerializable(typeof(NewLimits))]
-internal sealed partial class QuotaJson : JsonSerializerContext;

@@ -1,10 +1,12 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Quotas;
 
 /// <summary>The level at which a limit is set. The names are part of the API's operation ids.</summary>
 internal enum QuotaLevel

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Relays;
 
 /// <summary>The "relay" command.</summary>
 internal static class RelayCommand

@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound;
-using MailCluster.Actors.Policy;
 using MailCluster.Actors.Storage;
-using MailCluster.Remote.Relay;
+using MailCluster.Admin.Operations;
+using MailCluster.Remote.RelayDomains;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Relays;
 
 /// <summary>Manages the relay hosts that receive the mail for a domain's unknown recipients.</summary>
 internal sealed class RelayOperations(

@@ -7,7 +7,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Removed;
 
 /// <summary>
 /// Puts removed messages back into their folders, with their flags, keywords and dates. The node that owns the mailbox

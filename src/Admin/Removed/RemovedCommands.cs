@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Removed;
 
 /// <summary>The "removed" and "restore" subcommands of "mailbox" and "user".</summary>
 internal static class RemovedCommands

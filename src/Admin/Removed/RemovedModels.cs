@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -21,10 +19,3 @@ public sealed record RestoredView([property: Description("The number of messages
 public sealed record WantedMessages(
     [property: Description("Only messages removed at or after this time. Default: all")] DateTimeOffset? Since = null,
     [property: Description("Only messages with these ids. Default: all")] IReadOnlyList<string>? Messages = null);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<RemovedMessageView>))]
-[JsonSerializable(typeof(Page<RemovedUserView>))]
-[JsonSerializable(typeof(RestoredView))]
-[JsonSerializable(typeof(WantedMessages))]
-internal sealed partial class RemovedJson : JsonSerializerContext;

@@ -1,9 +1,10 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Removed;
 
 /// <summary>Checks that a tenant's restore stays within the quotas. Only the host may restore beyond them.</summary>
 internal sealed class RestoreRoom(IRemovedStore removed, IQuotaStore store, MailboxQuotas quotas, ISqlEngine engine)

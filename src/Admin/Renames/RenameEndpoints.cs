@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Renames;
 
 /// <summary>The routes of <see cref="RenameOperations"/>.</summary>
 internal static class RenameEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Renames;
 
 internal sealed record NewName(
     [property: Description("The new address of the user, or the new name of the domain")] string Name,

@@ -1,9 +1,13 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Tenants;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Renames;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Renames;
 
 /// <summary>
 /// Renames users, domains and tenants, and moves domains. Mail, UIDs and unique-ids stay as they are.

@@ -1,10 +1,13 @@
 using System.Text.Json;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>Keeps a damaged backup or upload from writing rows that the rest of the program cannot read.</summary>
 internal static class BackupCheck

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>
 /// The backups that the node's configuration offers. A request can only pick one of them by name, so it never chooses

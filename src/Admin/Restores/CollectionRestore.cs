@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>
 /// Puts back the calendars, address books and items of a backup that a user lacks. Items that exist keep their present

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>The commands "tenant restore-backup", "mailbox restore-backup" and "restores".</summary>
 internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool isTenant)

@@ -1,7 +1,9 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>The routes of <see cref="RestoreOperations"/>.</summary>
 internal static class RestoreEndpoints

@@ -2,11 +2,13 @@ using System.Text.Json;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Uploads;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Hosting;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>Runs restores on this node, and keeps their progress in the store, where any node can read it.</summary>
 internal sealed partial class RestoreJobs(

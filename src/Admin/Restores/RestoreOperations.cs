@@ -1,10 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>
 /// Restores one tenant or mailbox from a backup into the running store. Only the host may, because a backup holds all

@@ -1,8 +1,10 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Restores;
 
 /// <summary>Applies the entries of one backup to the running store, in their order, and counts what it does.</summary>
 /// <param name="open">Creates the object that restores the messages of a mailbox.</param>

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Search;
 
 /// <summary>The commands "search" and "totals".</summary>
 internal static class SearchCommand

@@ -1,6 +1,8 @@
 using System.ComponentModel;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Search;
 
 /// <summary>The routes of <see cref="SearchOperations"/>.</summary>
 internal static class SearchEndpoints

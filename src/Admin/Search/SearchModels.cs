@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Search;
 
 /// <summary>Selects the rows of a search. A row must match every value that is not null.</summary>
 internal readonly record struct SearchRequest(

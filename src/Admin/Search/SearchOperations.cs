@@ -1,9 +1,11 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Search;
 
 /// <summary>Searches the users, aliases, domains and tenants that the caller may see, and counts them.</summary>
 internal sealed class SearchOperations(

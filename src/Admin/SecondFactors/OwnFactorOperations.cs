@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SecondFactors;
 
 /// <summary>
 /// Lets a person set up and use their own second factors. It has no routes, because a token is not a person.

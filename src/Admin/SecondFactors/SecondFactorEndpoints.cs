@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.SecondFactors;
 
 /// <summary>The routes of <see cref="SecondFactorOperations"/>.</summary>
 internal static class SecondFactorEndpoints

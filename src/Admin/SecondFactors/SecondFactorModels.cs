@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SecondFactors;
 
 internal sealed record FactorView(
     string Id, [property: Description("totp or passkey")] string Kind, string Name, DateTimeOffset Created,

@@ -1,7 +1,9 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SecondFactors;
 
 /// <summary>Shows and resets the second factors of other people, and sets a tenant's requirement.</summary>
 internal sealed class SecondFactorOperations(

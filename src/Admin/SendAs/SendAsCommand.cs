@@ -1,7 +1,7 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.SendAs;
 
 /// <summary>The "send-as" commands.</summary>
 internal static class SendAsCommand

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.SendAs;
 
 /// <summary>The routes of <see cref="SendAsOperations"/>.</summary>
 internal static class SendAsEndpoints

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SendAs;
 
 internal sealed record SendAsView(
     [property: Description("An address, or *@domain for every address of a domain")] string Address,

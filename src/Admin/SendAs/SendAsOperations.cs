@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SendAs;
 
 /// <summary>Manages the grants that let a user send as addresses that do not lead to the user's mailbox.</summary>
 internal sealed class SendAsOperations(CallerDirectory lookup, IDirectoryStore directory, SendingStore store)

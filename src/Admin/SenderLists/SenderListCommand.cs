@@ -1,9 +1,9 @@
 using System.CommandLine;
-using MailCluster.Actors.Policy;
-using MailCluster.Frontend.Admin;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.SenderLists;
 
 /// <summary>The "sender" command.</summary>
 internal static class SenderListCommand

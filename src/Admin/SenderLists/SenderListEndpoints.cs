@@ -1,6 +1,9 @@
 using System.ComponentModel;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.JunkControl;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SenderLists;
 
 /// <summary>The routes of <see cref="SenderListOperations"/>.</summary>
 internal static class SenderListEndpoints

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SenderLists;
 
 /// <summary>Names a sender list.</summary>
 /// <param name="Name">The tenant's name, or the user's address.</param>

@@ -1,7 +1,9 @@
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.SenderLists;
 
 /// <summary>Manages the allowed and blocked senders of tenants and users.</summary>
 internal sealed class SenderListOperations(CallerDirectory lookup, SenderListStore store, TimeProvider time)

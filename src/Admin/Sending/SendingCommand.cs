@@ -1,8 +1,8 @@
 using System.CommandLine;
 using MailCluster.Actors.Sending;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Sending;
 
 /// <summary>The "sending" commands.</summary>
 internal static class SendingCommand

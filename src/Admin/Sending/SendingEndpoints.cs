@@ -1,6 +1,8 @@
 using MailCluster.Actors.Sending;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sending;
 
 /// <summary>The routes of <see cref="SendingOperations"/>.</summary>
 internal static class SendingEndpoints

@@ -2,8 +2,9 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Sending;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sending;
 
 /// <summary>A field that is null is not changed, and "inherit" removes the stored value.</summary>
 internal sealed record SendingChange(

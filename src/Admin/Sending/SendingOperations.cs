@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sending;
 
 /// <summary>
 /// Manages the sending settings of the host, of tenants, domains and users, and of remote destinations. A tenant may

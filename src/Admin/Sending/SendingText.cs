@@ -1,7 +1,9 @@
 using MailCluster.Actors.Sending;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Pools;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sending;
 
 /// <summary>Names the sending settings for people, and parses their values.</summary>
 internal static class SendingText

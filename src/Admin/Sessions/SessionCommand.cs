@@ -1,8 +1,8 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Sessions;
 
 internal static class SessionCommand
 {

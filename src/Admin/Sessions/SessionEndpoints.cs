@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Sessions;
 
 /// <summary>The routes of <see cref="SessionOperations"/>.</summary>
 internal static class SessionEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sessions;
 
 internal sealed record SessionView(
     [property: Description("Identifies the session for endSession")] string Id,

@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sessions;
 
 /// <summary>Lists and ends the SMTP, POP3 and IMAP sessions of a user on all nodes.</summary>
 internal sealed class SessionOperations(

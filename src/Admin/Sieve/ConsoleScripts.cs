@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Sieve;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>A script as the console edits it.</summary>
 /// <param name="Text">The script without the console's last line.</param>

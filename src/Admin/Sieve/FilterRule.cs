@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <param name="Field">A value of <see cref="FilterRule.Fields"/>.</param>
 /// <param name="Test">A value of <see cref="FilterRule.Tests"/>.</param>

@@ -1,7 +1,8 @@
 using System.Text.Json;
 using MailCluster.Actors.Sieve;
+using MailCluster.Admin.Exports;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>Adds Sieve scripts to an export: a file for each, and a list that has their real names.</summary>
 internal static class ScriptExport

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Actors.Sieve;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared.Sieve;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>The "sieve" commands.</summary>
 internal static class SieveCommand

@@ -1,7 +1,9 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>The routes of <see cref="SieveOperations"/>. Users, tenants and the host have the same ones.</summary>
 internal static class SieveEndpoints

@@ -3,9 +3,10 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>Names the owner of scripts in a request. If both names are null, the owner is the host.</summary>
 internal sealed record SieveScope(string? User = null, string? Tenant = null)

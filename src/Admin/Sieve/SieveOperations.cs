@@ -1,11 +1,13 @@
 using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>The owner of scripts that a caller has been allowed to reach.</summary>
 /// <param name="Name">The address of the user or the name of the tenant.</param>

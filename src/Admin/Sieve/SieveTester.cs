@@ -2,11 +2,12 @@ using System.Buffers;
 using System.Text;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sieve;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Sieve;
 
 /// <summary>Shows what scripts would do with a message. It delivers, sends and records nothing.</summary>
 internal sealed class SieveTester(

@@ -1,6 +1,7 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Tenants;
 
 /// <summary>
 /// Warns that --tenant named a tenant that did not exist. Scripts rely on the option to create tenants, so a typing

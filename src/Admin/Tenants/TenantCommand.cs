@@ -1,9 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Tenants;
 
 internal static class TenantCommand
 {

@@ -1,4 +1,8 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.Tenants;
 
 /// <summary>The routes of <see cref="TenantOperations"/>.</summary>
 internal static class TenantEndpoints

@@ -1,6 +1,5 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
+using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -38,9 +37,3 @@ public sealed record TenantChange(
     [property: Description(TenantView.DmarcDescription)] string? Dmarc = null,
     [property: Description(TenantView.SearchIndexDescription + ". False also deletes the existing index")]
     bool? SearchIndex = null);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<TenantView>))]
-[JsonSerializable(typeof(NewTenant))]
-[JsonSerializable(typeof(TenantChange))]
-internal sealed partial class TenantJson : JsonSerializerContext;

@@ -1,7 +1,9 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Tenants;
 
 /// <summary>Manages tenants: the customers who own domains, with their overall limits and their suspension.</summary>
 internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tenants)

@@ -1,8 +1,9 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Tokens;
 
 /// <summary>The "token" commands.</summary>
 internal static class TokenCommand

@@ -1,6 +1,8 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Tokens;
 
 /// <summary>The routes of <see cref="TokenOperations"/>.</summary>
 internal static class TokenEndpoints

@@ -1,8 +1,10 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Tokens;
 
 internal sealed record TokenView(
     string Name,

@@ -1,6 +1,10 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sending;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Tokens;
 
 /// <summary>
 /// Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.

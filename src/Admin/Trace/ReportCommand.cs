@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Trace;
 
 internal static class ReportCommand
 {

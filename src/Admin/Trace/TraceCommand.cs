@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Trace;
 
 internal static class TraceCommand
 {

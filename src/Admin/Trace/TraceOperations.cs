@@ -3,12 +3,14 @@ using System.Globalization;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Renames;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Trace;
 
 /// <summary>Searches and summarizes the message trace of all nodes.</summary>
 internal sealed class TraceOperations(

@@ -1,11 +1,13 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>Prepares the folders that receive the messages of another server.</summary>
 internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folders, AuditLog auditLog)

@@ -1,10 +1,11 @@
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>
 /// Reads the messages of an upload one by one. Each gets its position in the mailbox before the next is read, and their

@@ -1,10 +1,13 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Net.Http.Headers;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>The routes of <see cref="UploadOperations"/> and <see cref="FolderOperations"/>.</summary>
 internal static class UploadEndpoints

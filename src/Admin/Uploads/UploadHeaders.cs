@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>The MIME part headers of one uploaded message.</summary>
 internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPlace? Place)

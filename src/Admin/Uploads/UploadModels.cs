@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Delivery;
 
@@ -65,11 +64,3 @@ public sealed record FolderImageView(
     int Number, string Name, string? SpecialUse, [property: Description("IMAP's UIDVALIDITY")] uint UidValidity);
 
 public sealed record FolderViews(IReadOnlyList<FolderImageView> Folders);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(UploadAnswer))]
-[JsonSerializable(typeof(MessageKeys))]
-[JsonSerializable(typeof(WantedFolders))]
-[JsonSerializable(typeof(EndedFolders))]
-[JsonSerializable(typeof(FolderViews))]
-internal sealed partial class UploadJson : JsonSerializerContext;

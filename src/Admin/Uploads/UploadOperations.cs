@@ -1,7 +1,9 @@
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>
 /// Stores messages from another server in a mailbox, in order and each exactly once. Uploads ignore quotas, so only the

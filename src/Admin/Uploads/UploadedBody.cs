@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Uploads;
 
 /// <summary>
 /// Reads one uploaded message without changing it. The head stays in memory, and the rest is staged in the store in

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Usage;
 
 internal static class UsageCommand
 {

@@ -1,4 +1,7 @@
-namespace MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Usage;
 
 /// <summary>The routes of <see cref="UsageOperations"/>.</summary>
 internal static class UsageEndpoints

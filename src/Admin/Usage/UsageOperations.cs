@@ -1,8 +1,10 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Usage;
 
 internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenants, MailTrace trace, TimeProvider time)
 {

@@ -1,6 +1,9 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.UserImports;
 
 /// <summary>The route of <see cref="ImportOperations"/>.</summary>
 internal static class ImportEndpoints

@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -52,8 +52,3 @@ public sealed record ImportView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CreatedTenant { get; init; }
 }
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(NewImport))]
-[JsonSerializable(typeof(ImportView))]
-internal sealed partial class UserImportJson : JsonSerializerContext;

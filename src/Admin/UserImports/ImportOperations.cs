@@ -2,10 +2,14 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.UserImports;
 
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(

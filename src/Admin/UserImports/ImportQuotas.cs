@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.UserImports;
 
 /// <summary>Keeps a tenant from using an import to give a mailbox more storage than its domain allows.</summary>
 internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas)

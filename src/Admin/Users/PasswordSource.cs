@@ -1,7 +1,8 @@
 using System.CommandLine;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Users;
 
 /// <summary>Gets a new password from the command line, standard input or a prompt, or generates one.</summary>
 internal sealed class PasswordSource

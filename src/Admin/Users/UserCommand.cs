@@ -1,8 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Mailboxes;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Admin.Users;
 
 internal static class UserCommand
 {

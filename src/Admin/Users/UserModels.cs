@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -31,10 +29,3 @@ public sealed record NewPassword(
     string? Password = null, [property: Description(NewUser.HashDescription)] string? Hash = null);
 
 public sealed record Suspension(bool Suspended);
-
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(Page<UserView>))]
-[JsonSerializable(typeof(NewUser))]
-[JsonSerializable(typeof(NewPassword))]
-[JsonSerializable(typeof(Suspension))]
-internal sealed partial class UserJson : JsonSerializerContext;

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Web;
 
 /// <summary>
 /// A part of the public web listeners, such as the console. Register it as a singleton. Http.Endpoint never serves it.

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Web;
 
 /// <summary>
 /// The entry of Web.Bindings that accepted a connection. On these listeners, Connection.RemoteIpAddress and

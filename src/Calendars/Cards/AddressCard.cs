@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using FolkerKinzel.VCards;
 using FolkerKinzel.VCards.Models.Properties;
+using MailCluster.Calendars.Content;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Cards;
 
 /// <summary>An address object resource (RFC 6352 §5.1): one vCard 3.0 or 4.0.</summary>
 internal sealed class AddressCard(Component root)

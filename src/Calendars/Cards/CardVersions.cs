@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Files;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Cards;
 
 /// <summary>
 /// Converts a card between vCard 3.0 and 4.0 (RFC 6352 §5.1.1, RFC 6350 Appendix A). It works line by line, because a

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Content;
 
 /// <summary>
 /// The lines between BEGIN and END, such as a VEVENT or a VCARD. Writing a component gives the bytes that were read,

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Content;
 
 /// <summary>A parameter of a content line. <paramref name="Raw"/> is the text after "=", with its quotes.</summary>
 internal readonly record struct ContentParameter(string Name, string Raw)

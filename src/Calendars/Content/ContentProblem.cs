@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Unicode;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Content;
 
 /// <summary>
 /// The reason why data is refused. <paramref name="Precondition"/> is the name of an XML element in the CalDAV or

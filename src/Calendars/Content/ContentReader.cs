@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Content;
 
 /// <summary>
 /// Splits iCalendar or vCard data into components. It accepts any bytes and any line ends. Syntax errors stay in the

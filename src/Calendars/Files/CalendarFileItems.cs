@@ -1,7 +1,8 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Content;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>
 /// Turns the components of a file into calendar object resources (RFC 4791 §4.1): one for each UID, with its changed

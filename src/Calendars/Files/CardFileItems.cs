@@ -1,7 +1,9 @@
 using System.Text;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Content;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>
 /// Turns the cards of a file into address object resources. A vCard 2.1 becomes a 3.0 (RFC 2426 §5) line by line,

@@ -1,6 +1,9 @@
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>Joins the items of a collection into one .ics or .vcf file, piece by piece.</summary>
 internal sealed class CollectionFile(Collection collection)

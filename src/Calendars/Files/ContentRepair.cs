@@ -1,7 +1,8 @@
 using System.Text;
+using MailCluster.Calendars.Content;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>
 /// Repairs the text of one item from a client or a message, as an import does. The methods return null if it cannot be

@@ -1,7 +1,8 @@
 using System.Text;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Content;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>One VCALENDAR of a file. Some programs write one for each event.</summary>
 internal sealed class FileCalendar(ReadOnlyMemory<byte> start)

@@ -2,9 +2,10 @@ using System.Buffers;
 using System.IO.Compression;
 using System.Text;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Content;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>A file cannot be imported at all. The message is a sentence that names the cause.</summary>
 internal sealed class ImportFileException(string message) : Exception(message);

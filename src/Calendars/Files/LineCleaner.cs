@@ -2,10 +2,11 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
+using MailCluster.Calendars.Content;
 using MailCluster.Shared.Text;
 using MimeKit.Encodings;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>
 /// Rewrites lines in UTF-8, with CRLF, and without quoted-printable or control characters. Other lines keep their text.

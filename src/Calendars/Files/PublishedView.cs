@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Calendars.Content;
 
-namespace MailCluster.Calendars;
+namespace MailCluster.Calendars.Files;
 
 /// <summary>Removes from a calendar object what the subscribers of a published calendar must not see.</summary>
 /// <param name="owner">The owner's address. An invitation that the owner has declined takes no time.</param>

@@ -1,3 +1,5 @@
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using static MailCluster.Calendars.Scheduling.Participants;
 
 namespace MailCluster.Calendars.Scheduling;

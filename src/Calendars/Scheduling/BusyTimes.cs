@@ -1,6 +1,8 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 

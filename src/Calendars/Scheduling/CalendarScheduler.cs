@@ -4,6 +4,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
+using MailCluster.Calendars.Content;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Calendars.Scheduling;

@@ -1,4 +1,6 @@
 using MailCluster.Actors.Scheduling;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using static MailCluster.Calendars.Scheduling.Participants;
 
 namespace MailCluster.Calendars.Scheduling;

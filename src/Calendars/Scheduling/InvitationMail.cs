@@ -1,5 +1,8 @@
 using System.Globalization;
 using System.Text;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
+using MailCluster.Calendars.Files;
 using MimeKit;
 using MimeKit.Utils;
 

@@ -1,3 +1,6 @@
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
+
 namespace MailCluster.Calendars.Scheduling;
 
 /// <summary>A scheduling object resource or an iTIP message, with its components by RECURRENCE-ID.</summary>

@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 
 namespace MailCluster.Calendars.Scheduling;
 

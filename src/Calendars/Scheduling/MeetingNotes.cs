@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Dates;
 
 namespace MailCluster.Calendars.Scheduling;
 

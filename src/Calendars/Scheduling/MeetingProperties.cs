@@ -1,3 +1,5 @@
+using MailCluster.Calendars.Content;
+
 namespace MailCluster.Calendars.Scheduling;
 
 /// <summary>Decides whom a property of a meeting concerns, and what it means however a client writes it.</summary>

@@ -1,3 +1,4 @@
+using MailCluster.Calendars.Content;
 using static MailCluster.Calendars.Scheduling.Participants;
 
 namespace MailCluster.Calendars.Scheduling;

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Collections;
-using MailCluster.Calendars;
+using MailCluster.Calendars.Content;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Xml;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
-using MailCluster.Calendars;
+using MailCluster.Calendars.Cards;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Xml;

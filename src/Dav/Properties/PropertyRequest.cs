@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars;
+using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Reports;
 using MailCluster.Dav.Xml;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
-using MailCluster.Calendars;
+using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Reports;
 using MailCluster.Dav.Xml;
 

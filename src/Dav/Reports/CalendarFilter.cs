@@ -1,4 +1,6 @@
 using MailCluster.Calendars;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Xml;
 
 namespace MailCluster.Dav.Reports;

@@ -1,4 +1,6 @@
 using MailCluster.Calendars;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Content;
 using MailCluster.Dav.Xml;
 
 namespace MailCluster.Dav.Reports;

@@ -1,6 +1,9 @@
 using System.Text;
 using System.Text.Unicode;
 using MailCluster.Calendars;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Content;
+using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Xml;
 

@@ -1,4 +1,5 @@
 using MailCluster.Calendars;
+using MailCluster.Calendars.Content;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Xml;
 using MailCluster.Shared.Imap;

@@ -1,5 +1,7 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Properties;
 using MailCluster.Dav.Xml;

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Certificates;
 using MailCluster.Frontend.Observability;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -1,4 +1,4 @@
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

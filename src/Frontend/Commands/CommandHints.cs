@@ -1,3 +1,5 @@
+using MailCluster.Admin.Commands;
+
 namespace MailCluster.Frontend.Commands;
 
 /// <summary>Builds the command lines that init and doctor suggest, so that they can be pasted into a shell.</summary>

@@ -1,9 +1,11 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Actors;
 using MailCluster.Frontend.Options;
+using MailCluster.Import.Commands;
 
 namespace MailCluster.Frontend.Commands;
 

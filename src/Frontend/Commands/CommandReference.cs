@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using MailCluster.Admin.Commands;
 
 namespace MailCluster.Frontend.Commands;
 

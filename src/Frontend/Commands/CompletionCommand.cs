@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
 
 namespace MailCluster.Frontend.Commands;
 

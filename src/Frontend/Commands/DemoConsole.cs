@@ -1,5 +1,7 @@
 using System.Net;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
 using MailCluster.Web.Hosting;
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using Spectre.Console;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
+using MailCluster.Admin.Commands;
 using MailCluster.LoadTest;
 using MailCluster.LoadTest.Chaos;
 using MailCluster.LoadTest.Ledgers;

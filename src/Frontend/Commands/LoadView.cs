@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Threading.Channels;
+using MailCluster.Admin.Commands;
 using MailCluster.LoadTest;
 using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Measuring;

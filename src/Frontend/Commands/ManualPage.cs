@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using MailCluster.Actors;
+using MailCluster.Admin.Commands;
 
 namespace MailCluster.Frontend.Commands;
 

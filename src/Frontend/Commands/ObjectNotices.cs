@@ -1,3 +1,4 @@
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Remote.Certificates;

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Users;
 using MailCluster.Conformance;
 using MailCluster.Shared.Text;
 

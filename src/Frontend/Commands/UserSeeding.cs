@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
 using Spectre.Console;
 
 namespace MailCluster.Frontend.Commands;

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Clocks;
 using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
 using Microsoft.AspNetCore.Connections;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using MailCluster.Actors.Cluster;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;

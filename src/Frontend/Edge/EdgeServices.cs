@@ -9,15 +9,15 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Messages;
-using MailCluster.Messages.Surrogates;
+using MailCluster.Messages.Downgrading;
 using MailCluster.Remote.Dns;
 
 namespace MailCluster.Frontend.Edge;

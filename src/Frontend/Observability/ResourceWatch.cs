@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Uploads;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Limits;
 

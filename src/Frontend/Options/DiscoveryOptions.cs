@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
 using MailCluster.Remote.Policy;
 
 namespace MailCluster.Frontend.Options;

@@ -1,6 +1,6 @@
 using System.Net;
-using MailCluster.Actors.Policy;
-using MailCluster.Remote.Lists;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Remote.BlockLists;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Options;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using MailCluster.Admin.Audit;
 
 namespace MailCluster.Frontend.Options;
 
@@ -36,7 +37,7 @@ public sealed record MailClusterOptions
 
     public required TraceOptions Trace { get; init; }
 
-    internal Admin.AuditLimits Audit { get; init; } = Admin.AuditLimits.Default;
+    internal AuditLimits Audit { get; init; } = AuditLimits.Default;
 
     internal RestoreOptions Restore { get; init; } = RestoreOptions.None;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Policy;
-using MailCluster.Remote.Lists;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Remote.BlockLists;
 
 namespace MailCluster.Frontend.Options;
 

@@ -1,12 +1,14 @@
 using System.CommandLine;
 using System.Text.Json;
 using MailCluster.Actors.Collections;
-using MailCluster.Calendars;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Exports;
+using MailCluster.Calendars.Files;
 using MailCluster.Import.Users;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>
 /// The commands "import calendar" and "import contacts". The files are converted here and sent in parts, so their size

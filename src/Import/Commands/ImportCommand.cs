@@ -1,10 +1,10 @@
 using System.CommandLine;
 using MailCluster.Actors.Collections;
-using MailCluster.Frontend.Admin;
-using MailCluster.Import;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>The "import" command, which copies users and mail from another server into a running node.</summary>
 internal static class ImportCommand

@@ -1,12 +1,16 @@
 using System.CommandLine;
 using System.Text.Json;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Sieve;
+using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
-using MailCluster.Import;
 using MailCluster.Import.Users;
 using MailCluster.Shared.Text;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>The "import export" command, which reads a whole directory that "mailcluster export" has written.</summary>
 internal static class ImportExportCommand

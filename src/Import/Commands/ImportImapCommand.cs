@@ -1,9 +1,9 @@
 using System.CommandLine;
-using MailCluster.Import;
+using MailCluster.Admin.Commands;
 using MailCluster.Import.Imap;
 using MailCluster.Import.Users;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>The "import imap" command, which copies accounts from a server without access to its files.</summary>
 internal sealed class ImportImapCommand

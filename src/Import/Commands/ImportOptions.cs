@@ -1,6 +1,7 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>The options shared by all mail import commands.</summary>
 internal sealed class ImportOptions

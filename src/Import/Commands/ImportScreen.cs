@@ -1,9 +1,9 @@
 using System.Globalization;
-using MailCluster.Import;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared.Mailboxes.Folders;
 using Spectre.Console;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>Shows an import's progress and results in the terminal.</summary>
 internal sealed class ImportScreen(Terminal terminal, bool isJson)

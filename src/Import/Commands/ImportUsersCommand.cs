@@ -2,11 +2,14 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
-using MailCluster.Import;
 using MailCluster.Import.Users;
 
-namespace MailCluster.Frontend.Commands;
+namespace MailCluster.Import.Commands;
 
 /// <summary>The commands "import users" and "import aliases", which import either all rows or none.</summary>
 internal sealed class ImportUsersCommand

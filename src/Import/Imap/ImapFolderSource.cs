@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;

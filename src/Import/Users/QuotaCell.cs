@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
 
 namespace MailCluster.Import.Users;
 

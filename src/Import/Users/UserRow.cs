@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Exports;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Import.Users;

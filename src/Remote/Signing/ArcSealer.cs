@@ -5,6 +5,7 @@ using System.Text;
 using MailCluster.Actors.Sending;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 
 namespace MailCluster.Remote.Signing;
 

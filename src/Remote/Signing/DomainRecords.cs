@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Remote.Signing;

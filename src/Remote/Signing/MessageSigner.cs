@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
-using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 
 namespace MailCluster.Remote.Signing;
 

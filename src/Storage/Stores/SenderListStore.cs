@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Components;
 
 namespace MailCluster.Web.Hosting;

@@ -1,3 +1,5 @@
+using MailCluster.Admin.Operations;
+
 namespace MailCluster.Web.Hosting;
 
 /// <summary>The response of a page to a submitted form.</summary>

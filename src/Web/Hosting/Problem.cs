@@ -1,3 +1,5 @@
+using MailCluster.Admin.Operations;
+
 namespace MailCluster.Web.Hosting;
 
 /// <summary>The status and the text of an error page.</summary>

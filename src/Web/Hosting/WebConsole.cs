@@ -1,5 +1,6 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
 using MailCluster.Web.Sessions;
 
 namespace MailCluster.Web.Hosting;

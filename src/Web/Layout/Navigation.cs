@@ -1,3 +1,4 @@
+using MailCluster.Admin.Operations;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Layout;

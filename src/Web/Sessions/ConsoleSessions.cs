@@ -3,6 +3,7 @@ using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Stores;

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
+using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.DataProtection;

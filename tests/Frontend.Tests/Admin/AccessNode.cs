@@ -1,4 +1,8 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tokens;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Commands;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;

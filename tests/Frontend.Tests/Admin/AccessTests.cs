@@ -1,7 +1,13 @@
 using System.Net;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Removed;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Uploads;
+using MailCluster.Admin.UserImports;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using Xunit;

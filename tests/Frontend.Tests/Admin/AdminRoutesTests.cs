@@ -1,5 +1,5 @@
 using System.Net;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

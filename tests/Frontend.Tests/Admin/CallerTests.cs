@@ -1,5 +1,8 @@
 using System.Reflection;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Users;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Uploads;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Quarantine;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;

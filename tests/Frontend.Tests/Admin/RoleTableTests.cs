@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Audit;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Testing.Dns;
 using Microsoft.AspNetCore.Builder;

@@ -1,6 +1,8 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.SecondFactors;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using OtpNet;

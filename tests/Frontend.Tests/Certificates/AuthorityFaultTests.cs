@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Conformance;
 using MailCluster.Remote.Acme;
 using Xunit;

@@ -1,6 +1,7 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Certificates;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 using MailCluster.Testing.Dns;
 using Xunit;
 

@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Operations;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Certificates;

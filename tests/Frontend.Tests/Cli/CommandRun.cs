@@ -1,3 +1,4 @@
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 
 namespace MailCluster.Frontend.Tests.Cli;

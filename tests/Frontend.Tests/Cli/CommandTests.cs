@@ -1,4 +1,5 @@
 using System.Text.Json;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using MailCluster.Shared.Accounts;
 using Xunit;

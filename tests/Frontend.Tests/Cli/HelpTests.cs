@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using Spectre.Console;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared.Accounts;
 using Xunit;
 

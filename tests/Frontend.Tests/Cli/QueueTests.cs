@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Queue;
 using MailCluster.Remote;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;

@@ -1,5 +1,5 @@
 using System.Net;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;

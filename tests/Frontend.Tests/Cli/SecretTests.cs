@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Users;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;

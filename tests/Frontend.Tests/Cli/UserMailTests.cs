@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Tests.Cluster;

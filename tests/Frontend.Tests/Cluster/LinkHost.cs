@@ -9,7 +9,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Remote.Certificates;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
 using Xunit;

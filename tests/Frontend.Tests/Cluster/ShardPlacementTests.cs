@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Cluster;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 using Xunit;
 using Allocations = System.Collections.Immutable.ImmutableDictionary<

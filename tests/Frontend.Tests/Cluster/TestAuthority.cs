@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 
 namespace MailCluster.Frontend.Tests.Cluster;
 

@@ -1,7 +1,9 @@
 using System.IO.Compression;
 using System.Net;
 using System.Text;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Collections;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
 using MailCluster.Frontend.Tests.Management;
 using Xunit;
 

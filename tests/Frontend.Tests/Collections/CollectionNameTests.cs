@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Collections;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Collections;

@@ -2,6 +2,8 @@ using System.IO.Compression;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars;
+using MailCluster.Calendars.Cards;
+using MailCluster.Calendars.Files;
 using MailCluster.Shared;
 using Xunit;
 

@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Operations;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

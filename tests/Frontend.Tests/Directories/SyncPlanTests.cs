@@ -1,5 +1,7 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Http;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
 using Xunit;

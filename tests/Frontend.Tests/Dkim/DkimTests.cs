@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using MailCluster.Admin.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Storage.Stores;

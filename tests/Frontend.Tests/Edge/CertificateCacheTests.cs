@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using MailCluster.Frontend.Cluster;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Cluster;
 using MailCluster.Frontend.Tests.Conformance;

@@ -7,7 +7,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Shards;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Smtp;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared;

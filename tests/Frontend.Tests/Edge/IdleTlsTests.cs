@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Testing;
 using Xunit;

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Policy;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Shared;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Edge;

@@ -1,6 +1,6 @@
 using System.Text;
 using MailCluster.Messages;
-using MailCluster.Messages.Surrogates;
+using MailCluster.Messages.Downgrading;
 using MailCluster.Shared.Imap;
 using Xunit;
 

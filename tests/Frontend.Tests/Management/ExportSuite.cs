@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Formats.Tar;
 using System.Text;
-using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
 using MailKit;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;

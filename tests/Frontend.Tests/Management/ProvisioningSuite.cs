@@ -1,4 +1,7 @@
 using System.Text;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
 using MailCluster.Import.Users;
 using Xunit;

@@ -1,6 +1,12 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Renames;
+using MailCluster.Admin.Trace;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Smtp;

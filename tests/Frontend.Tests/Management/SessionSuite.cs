@@ -1,4 +1,6 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Operations;
 using MailKit.Net.Imap;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;

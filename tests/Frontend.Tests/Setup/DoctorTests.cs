@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using MailCluster.Frontend.Commands;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Options;

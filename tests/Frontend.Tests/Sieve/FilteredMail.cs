@@ -1,12 +1,14 @@
 using System.Text;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Xunit;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
 using MailCluster.Frontend.Tests.Management;
 using MailKit;
 using MailKit.Search;

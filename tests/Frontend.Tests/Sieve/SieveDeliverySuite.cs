@@ -1,5 +1,7 @@
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -1,7 +1,8 @@
 using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Xml;
 using System.Xml.Linq;
+using MailCluster.Admin.Discovery;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;

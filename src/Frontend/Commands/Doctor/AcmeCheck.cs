@@ -1,10 +1,10 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Certificates;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

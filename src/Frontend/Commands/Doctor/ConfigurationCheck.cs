@@ -1,4 +1,5 @@
 using System.Net;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Commands.Doctor;

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Directories;
 using MailCluster.Shared;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Stores;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics.Metrics;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Dns;
 

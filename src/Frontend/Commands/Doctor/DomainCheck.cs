@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Discovery;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;

@@ -1,5 +1,6 @@
 using System.Net;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Commands.Doctor;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
 

@@ -1,6 +1,9 @@
 using System.CommandLine;
 using System.Net;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;

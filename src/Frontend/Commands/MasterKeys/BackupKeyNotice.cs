@@ -1,3 +1,4 @@
+using MailCluster.Admin.Commands;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Secrets;

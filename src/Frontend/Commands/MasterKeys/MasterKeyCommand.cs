@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using MailCluster.Admin.Commands;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Frontend.Commands.MasterKeys;

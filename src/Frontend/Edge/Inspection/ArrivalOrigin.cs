@@ -1,4 +1,5 @@
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 

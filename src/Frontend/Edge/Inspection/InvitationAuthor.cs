@@ -1,5 +1,6 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Mailboxes;
 

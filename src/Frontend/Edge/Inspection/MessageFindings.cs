@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared.Sending;
 

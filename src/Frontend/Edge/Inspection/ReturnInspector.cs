@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
-using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Text;

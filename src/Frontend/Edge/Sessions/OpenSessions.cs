@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using MailCluster.Frontend.Admin;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Sessions;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using Akka.Actor;
-using MailCluster.Frontend.Edge.Clocks;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Messages;
 using MailCluster.Shared;

@@ -9,7 +9,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
-using MailCluster.Frontend.Edge.Policy;
+using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Options;
 using MailCluster.Messages;
 using MailCluster.Remote.Dns;

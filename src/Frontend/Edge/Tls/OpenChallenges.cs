@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Edge.Tls;
 

@@ -1,4 +1,4 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Web;
 using MailCluster.Frontend.Options;
 using Microsoft.AspNetCore.Http.Extensions;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Web;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Wire;

@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using Microsoft.AspNetCore.Connections;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Certificates;
 
 /// <summary>
 /// Lets one node at a time work on a certificate. A claim expires unless it is extended, so another node resumes the

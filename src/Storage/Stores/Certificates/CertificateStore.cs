@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Certificates;
 
 /// <summary>Selects certificates for a list.</summary>
 /// <param name="Tenant">Null selects all tenants and the host's names.</param>

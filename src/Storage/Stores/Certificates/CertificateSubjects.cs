@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Certificates;
 
 /// <summary>Keeps one row in "certificate" for each hosted domain and each name of the host.</summary>
 internal sealed class CertificateSubjects(ISqlEngine engine)

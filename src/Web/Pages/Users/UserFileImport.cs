@@ -3,6 +3,8 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.UserImports;
 using MailCluster.Import;
 using MailCluster.Import.Users;
 using MailCluster.Web.Components;

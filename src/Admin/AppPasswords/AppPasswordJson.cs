@@ -1,0 +1,11 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.AppPasswords;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<AppPasswordView>))]
+[JsonSerializable(typeof(NewAppPassword))]
+[JsonSerializable(typeof(MadeAppPassword))]
+internal sealed partial class AppPasswordJson : JsonSerializerContext;

@@ -1,0 +1,91 @@
+using System.Globalization;
+using System.Text;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.AutoReplies;
+
+/// <summary>Manages out-of-office replies (RFC 3834).</summary>
+internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore replies, AutoResponder responder)
+{
+    /// <summary>A reply must fit into the first 64 KiB of a body, even if encoding triples its size.</summary>
+    public const int TextOctetsMax = 16 * 1024;
+
+    /// <summary>The encoded subject must fit into one header line (RFC 5322 §2.1.1).</summary>
+    public const int SubjectLengthMax = 200;
+
+    public async Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        return await replies.FindAsync(account.Id.Mailbox, cancellationToken) is { } reply
+            ? new ReplyView(reply.Text, reply.Subject.Length == 0 ? null : reply.Subject, reply.From, reply.Until)
+            : new ReplyView("");
+    }
+
+    public async Task<Refusal?> SetAsync(
+        Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ChangeMailbox) ?? Check(reply) ?? await ChangeAsync(
+            caller, address, new AutoReply(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until),
+            cancellationToken);
+
+    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ChangeMailbox) ?? await ChangeAsync(caller, address, null, cancellationToken);
+
+    private static Refusal? Check(ReplyView reply)
+    {
+        if (string.IsNullOrWhiteSpace(reply.Text) || Encoding.UTF8.GetByteCount(reply.Text) > TextOctetsMax
+            || reply.Text.Any(static character => char.IsControl(character) && character is not ('\r' or '\n' or '\t')))
+        {
+            return Refusal.Invalid(
+                "The text",
+                $"Use 1 to {TextOctetsMax} bytes of UTF-8 and no control characters except tabs and line ends.");
+        }
+
+        if (reply.Subject is { } subject && (subject.Length > SubjectLengthMax || subject.Any(char.IsControl)))
+        {
+            return Refusal.Invalid(
+                "The subject", $"Use at most {SubjectLengthMax} characters and no control characters.");
+        }
+
+        return reply is { From: { } from, Until: { } until } && until <= from
+            ? Refusal.Invalid(
+                "The end",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The end ({until:u}) is {(until < from ? "before" : "the same as")} the start ({from:u}). "
+                    + $"It must be later than the start."))
+            : null;
+    }
+
+    private async Task<Refusal?> ChangeAsync(
+        Caller caller, string address, AutoReply? reply, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var old = await replies.FindAsync(account.Id.Mailbox, cancellationToken);
+        using var audit = caller.Audit(reply is null ? "reply.remove" : "reply.set", account)
+            .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
+            .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
+        if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        responder.Changed();
+        return null;
+    }
+}

@@ -1,0 +1,10 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.DnsRecords;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(DomainRecordsView))]
+[JsonSerializable(typeof(SigningKeysView))]
+internal sealed partial class DomainRecordJson : JsonSerializerContext;

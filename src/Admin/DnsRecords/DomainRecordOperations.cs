@@ -1,0 +1,123 @@
+using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.DnsRecords;
+
+/// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
+internal sealed class DomainRecordOperations(
+    CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, DkimKeyring keyring,
+    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates, SendingPolicy sending)
+{
+    /// <summary>
+    /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
+    /// activates every key whose record is published, if the caller may change the domain.
+    /// </summary>
+    public async Task<Outcome<DomainRecordsView>> CheckAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var mayChange = caller.May(Permission.ChangeTenant);
+        if (mayChange)
+        {
+            await keyring.AddMissingAsync(caller, owned, cancellationToken);
+        }
+
+        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.GetAsync(owned.Tenant));
+        var found = await records.CheckAsync(
+            domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
+            chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
+        if (mayChange)
+        {
+            _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
+        }
+
+        return new DomainRecordsView(
+        [
+            .. found.Select(static record => new DomainRecordView(
+                record.Name, record.Type, record.Wanted, record.Found,
+                record.State.ToString().ToLowerInvariant(), record.Why)),
+        ])
+        {
+            Certificates = await certificates.RecheckAsync(owned, cancellationToken),
+        };
+    }
+
+    public async Task<Outcome<SigningKeysView>> ListKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadTenant) is { } denied ? denied
+        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
+            ? Refusal.NotFound("domain", domain)
+        : await keyring.ViewAsync(owned, cancellationToken);
+
+    public async Task<Outcome<SigningKeysView>> AddKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+        {
+            return Refusal.NotFound("domain", domain);
+        }
+
+        var name = DomainName.ToAscii(domain);
+        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var change = await keyring.AddAsync(
+            caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
+        return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
+            ? refusal : await keyring.ViewAsync(owned, cancellationToken);
+    }
+
+    public async Task<Refusal?> RemoveKeyAsync(
+        Caller caller, string domain, string selector, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var owned = await lookup.FindDomainAsync(caller, domain, cancellationToken);
+        using var audit = caller.Audit("dkim.remove", owned?.Tenant, domain).Set("selector", selector, null);
+        return (caller.IsHost || owned is not null)
+            && await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken) == DirectoryChange.Done
+            ? null : Refusal.NotFound("key", selector);
+    }
+
+    /// <summary>Creates one key of each algorithm, because not all receivers support Ed25519 (RFC 8463).</summary>
+    /// <param name="domain">The name in A-labels.</param>
+    public static async Task<DirectoryChange> MakeKeysAsync(
+        string domain, ISigningKeyStore store, TimeProvider time, CancellationToken cancellationToken)
+    {
+        foreach (var algorithm in DkimKeyring.Algorithms)
+        {
+            var change = await store.AddAsync(
+                SigningKeys.Make(domain, algorithm, time.GetUtcNow()), cancellationToken);
+            if (change != DirectoryChange.Done)
+            {
+                return change;
+            }
+        }
+
+        return DirectoryChange.Done;
+    }
+}

@@ -1,0 +1,10 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.Forwarding;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(ForwardingView))]
+[JsonSerializable(typeof(NewForwarding))]
+internal sealed partial class ForwardingJson : JsonSerializerContext;

@@ -1,0 +1,12 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.Queue;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<QueuedView>))]
+[JsonSerializable(typeof(RetriedView))]
+[JsonSerializable(typeof(QueueChangeView))]
+[JsonSerializable(typeof(QueueReasonView))]
+internal sealed partial class QueueJson : JsonSerializerContext;

@@ -1,0 +1,10 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.Quotas;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(QuotaView))]
+[JsonSerializable(typeof(NewLimits))]
+internal sealed partial class QuotaJson : JsonSerializerContext;

@@ -1,0 +1,10 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Admin.Trace;
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(Page<TraceView>))]
+[JsonSerializable(typeof(ReportView))]
+internal sealed partial class TraceJson : JsonSerializerContext;

@@ -1,0 +1,141 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Smtp;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend.Edge.JunkControl;
+
+/// <summary>
+/// Defers the first attempt of each network, sender and recipient (RFC 6647 §5). If SPF passes, the retry may come from
+/// any network that SPF also allows. A client that has retried is known, and is not deferred again while it keeps
+/// sending.
+/// </summary>
+internal sealed class Greylist(
+    GreylistOptions options, GreylistStore store, PolicyMetrics metrics, TimeProvider time, ILogger<Greylist> log)
+{
+    private static readonly TimeSpan TrimInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The entries that this node may add before it counts them again.</summary>
+    private long _room;
+
+    private long _nextTrim;
+    private Task _trimming = Task.CompletedTask;
+
+    public bool IsOn => options.IsOn;
+
+    /// <param name="passesSpf">Is called only for a client and an attempt that are both unknown.</param>
+    /// <returns>How long the client must still wait, or null if the recipient is accepted.</returns>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<TimeSpan?> CheckAsync(
+        IPAddress client, string helo, string sender, string recipient, Func<ValueTask<bool>> passesSpf)
+    {
+        if (!IsOn || options.ExemptNetworks.Any(network => network.Contains(client)))
+        {
+            return null;
+        }
+
+        // Large senders retry from another address of their network. One IPv6 host has a whole /64.
+        var isV4 = client.AddressFamily == AddressFamily.InterNetwork;
+        var address = client.GetAddressBytes();
+        var known = Hash(address.AsSpan(0, isV4 ? 4 : 8), "");
+        var to = recipient.ToLowerInvariant();
+        var triplet = Hash(address.AsSpan(0, isV4 ? 3 : 6), $"{RetriedSender.StablePartOf(sender)}\n{to}");
+        var now = time.GetUtcNow();
+        var entries = await store.FindAsync([known, triplet], now, CancellationToken.None);
+        if (entries.FirstOrDefault(entry => entry.Id == known) is { } host)
+        {
+            // Extending the entry only now and then saves a write for almost every message.
+            if (host.Expires - now < options.KeepKnownFor * 0.9)
+            {
+                await store.SaveAsync([known], now, now + options.KeepKnownFor, CancellationToken.None);
+            }
+
+            return Result("known", null);
+        }
+
+        if (entries.IsEmpty && await passesSpf())
+        {
+            triplet = Hash([], $"{RetriedSender.StablePartOf(sender, helo)}\n{to}");
+            entries = await store.FindAsync([triplet], now, CancellationToken.None);
+        }
+
+        if (entries is not [var attempt])
+        {
+            if (!await TryTakeRoomAsync(now))
+            {
+                return Result("full", null);
+            }
+
+            await store.SaveAsync([triplet], now, now + options.RetryWindow, CancellationToken.None);
+            return Result("new", options.Delay);
+        }
+
+        if (attempt.FirstSeen + options.Delay > now)
+        {
+            return Result("early", attempt.FirstSeen + options.Delay - now);
+        }
+
+        await store.SaveAsync(
+            await TryTakeRoomAsync(now) ? [known, triplet] : [triplet], now, now + options.KeepKnownFor,
+            CancellationToken.None);
+        return Result("retried", null);
+    }
+
+    private static long Hash(ReadOnlySpan<byte> network, string text) => BinaryPrimitives.ReadInt64BigEndian(
+        SHA256.HashData([(byte)network.Length, .. network, .. Encoding.UTF8.GetBytes(text)]));
+
+    private TimeSpan? Result(string name, TimeSpan? wait)
+    {
+        metrics.Greylisted(name);
+        return wait;
+    }
+
+    /// <summary>
+    /// Expired entries are deleted when new ones are added, so an idle node does nothing. Clients wait for that only if
+    /// there is no room without it.
+    /// </summary>
+    private async ValueTask<bool> TryTakeRoomAsync(DateTimeOffset now)
+    {
+        lock (_gate)
+        {
+            if (now.UtcTicks >= Volatile.Read(ref _nextTrim) && _trimming.IsCompleted)
+            {
+                _nextTrim = (now + TrimInterval).UtcTicks;
+                _trimming = TrimAsync(now);
+            }
+        }
+
+        if (Volatile.Read(ref _room) <= 0)
+        {
+            await _trimming;
+        }
+
+        return Interlocked.Decrement(ref _room) >= 0;
+    }
+
+    private async Task TrimAsync(DateTimeOffset now)
+    {
+        try
+        {
+            await store.TrimAsync(now, CancellationToken.None);
+            var room = options.EntriesMax - await store.CountAsync(CancellationToken.None);
+            Volatile.Write(ref _room, room);
+            if (room <= 0)
+            {
+                PolicyLog.GreylistFull(log, options.EntriesMax);
+            }
+        }
+        catch (StoreUnavailableException)
+        {
+            // The store logs its outage. The next new entry tries again.
+            Volatile.Write(ref _nextTrim, 0);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.BlockLists;
+using MailCluster.Shared;
+using MailCluster.Shared.Smtp;
+
+namespace MailCluster.Frontend.Edge.JunkControl;
+
+/// <summary>
+/// The entry point of the SMTP sessions to DNS lists, greylisting, sender lists, the quarantine and relay domains. The
+/// checks are created when the first recipient needs one.
+/// </summary>
+internal sealed class IncomingPolicy(
+    DnsListOptions lists, GreylistOptions greylist, ListOwners owners, AccountDirectory directory,
+    IServiceProvider services)
+{
+    private readonly bool _checksAllClients = greylist.IsOn || !lists.Lists.IsEmpty;
+
+    public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
+
+    public JunkSorter Sorter => field ??= services.GetRequiredService<JunkSorter>();
+
+    public SortedDelivery Delivery => field ??= services.GetRequiredService<SortedDelivery>();
+
+    /// <summary>Whether any check concerns the recipient. If none is in use, it reads only the caches.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    /// <param name="neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
+    public async ValueTask<bool> ConcernsAsync(
+        SmtpPath path, RecipientVerdict.Local verdict, bool isStranger, TenantId? neighbour)
+    {
+        foreach (var target in verdict.Elsewhere)
+        {
+            if (target.IsForRelayDomain)
+            {
+                return true;
+            }
+        }
+
+        if (isStranger ? _checksAllClients : neighbour is null)
+        {
+            return isStranger;
+        }
+
+        if (!await owners.IsUsedAsync())
+        {
+            return false;
+        }
+
+        var tenant = path.Domain is { } domain ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
+        var scope = new ListScope(tenant, verdict.Expansion, neighbour);
+        return (await owners.FilterAsync(scope.OwnersOf(verdict.Mailboxes, verdict.Elsewhere))).Count > 0;
+    }
+}

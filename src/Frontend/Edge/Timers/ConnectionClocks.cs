@@ -1,0 +1,178 @@
+using MailCluster.Shared;
+
+namespace MailCluster.Frontend.Edge.Timers;
+
+/// <summary>The action to take after checking a connection's timers.</summary>
+internal enum DueNow
+{
+    Nothing,
+
+    /// <summary>
+    /// The connection has expired, so send the final reply (see <see cref="ConnectionClocks.Expired"/>).
+    /// </summary>
+    LastLine,
+
+    /// <summary>The client did not read the final reply in time, so abort the connection.</summary>
+    Cut,
+
+    /// <summary>A tarpit or login delay has ended.</summary>
+    Held,
+
+    /// <summary>The client is idle, so release the buffers that are kept only for speed.</summary>
+    Rest,
+
+    /// <summary>Send a keepalive to a client that is waiting silently.</summary>
+    KeepAlive,
+}
+
+/// <summary>
+/// All timers of one connection. Only the connection's owner may set and check them; other threads may read only
+/// <see cref="Next"/>. The caller passes the time, in <see cref="IdleClock"/> milliseconds.
+/// </summary>
+/// <param name="started">The current time.</param>
+/// <param name="whole">The maximum duration of the connection (OXSMTP-EV-01); null means no limit.</param>
+internal sealed class ConnectionClocks(long started, TimeSpan? whole)
+{
+    /// <summary>The time allowed for sending the final reply after a timeout. Then the socket is reset.</summary>
+    private const long LastLineMilliseconds = 5_000;
+
+    /// <summary>
+    /// After this long without input, a client's spare buffers are released. It is shorter than the delay of
+    /// <see cref="QuietCollection"/>, so that the same collection frees them.
+    /// </summary>
+    private const long PauseMilliseconds = 1_000;
+
+    /// <summary>Well below the time after which routers and load balancers forget a silent connection.</summary>
+    private const long KeepAliveMilliseconds = 120_000;
+
+    private readonly long _end = whole is { } limit ? started + (long)limit.TotalMilliseconds : TimerWheel.Never;
+    private long _active = started;
+    private long _inactivity;
+    private long _heldUntil = TimerWheel.Never;
+    private long _keepAliveAt = TimerWheel.Never;
+    private long _expiredAt;
+    private ConnectionEndReason _expired;
+    private bool _isExpired;
+    private bool _isCommitting;
+    private bool _isCut;
+    private bool _wantsRest;
+
+    /// <summary>Why the connection has expired; null if it has not.</summary>
+    public ConnectionEndReason? Expired => _isExpired ? _expired : null;
+
+    /// <summary>
+    /// The idle timeout. It restarts with each command, and when a blocked write to the client completes.
+    /// </summary>
+    public TimeSpan InactivityTimeout
+    {
+        get => TimeSpan.FromMilliseconds(_inactivity);
+        set => _inactivity = (long)value.TotalMilliseconds;
+    }
+
+    /// <summary>Set it to get one <see cref="DueNow.Rest"/> when the client next goes idle.</summary>
+    public bool WantsRest
+    {
+        set => _wantsRest = value;
+    }
+
+    /// <summary>The next deadline, or <see cref="TimerWheel.Never"/> if no timer is running.</summary>
+    public long Next
+    {
+        get
+        {
+            if (_isExpired)
+            {
+                return _isCommitting || _isCut ? TimerWheel.Never : _expiredAt + LastLineMilliseconds;
+            }
+
+            var due = Math.Min(Math.Min(_end, _heldUntil), Math.Min(_keepAliveAt, _active + _inactivity));
+            return _wantsRest ? Math.Min(due, _active + PauseMilliseconds) : due;
+        }
+    }
+
+    /// <summary>Records client activity.</summary>
+    public void Touch(long now) => Volatile.Write(ref _active, now);
+
+    /// <summary>Milliseconds since the client's last activity.</summary>
+    public long Idle(long now) => now - Volatile.Read(ref _active);
+
+    /// <summary>Starts a delay. The timeouts keep running during it (OXSMTP-EV-19).</summary>
+    public void HoldUntil(long time) => _heldUntil = time;
+
+    public void EndHold() => _heldUntil = TimerWheel.Never;
+
+    /// <summary>
+    /// Turns the periodic <see cref="DueNow.KeepAlive"/> on or off. It does not reset the idle timeout.
+    /// </summary>
+    public void KeepAlive(bool isOn, long now) => _keepAliveAt = isOn ? now + KeepAliveMilliseconds : TimerWheel.Never;
+
+    /// <summary>
+    /// Prevents the connection from being aborted until the commit's result can be sent (invariant I1).
+    /// </summary>
+    public void BeginCommit() => _isCommitting = true;
+
+    /// <summary>Ends that protection. The time allowed for the final reply starts now.</summary>
+    public void EndCommit(long now)
+    {
+        _isCommitting = false;
+        _expiredAt = now;
+    }
+
+    /// <summary>Marks the connection as expired. Only the first reason is kept.</summary>
+    public void Expire(ConnectionEndReason why, long now)
+    {
+        if (!_isExpired)
+        {
+            _expired = why;
+            _expiredAt = now;
+            _isExpired = true;
+        }
+    }
+
+    /// <param name="isClientSlow">True if the session is waiting for the client to read its replies.</param>
+    public DueNow Look(long now, bool isClientSlow)
+    {
+        if (_isExpired)
+        {
+            if (now < Next)
+            {
+                return DueNow.Nothing;
+            }
+
+            _isCut = true;
+            return DueNow.Cut;
+        }
+
+        if (now >= _end)
+        {
+            Expire(ConnectionEndReason.ConnectionTimeout, now);
+            return DueNow.LastLine;
+        }
+
+        if (Idle(now) >= _inactivity)
+        {
+            Expire(isClientSlow ? ConnectionEndReason.WriteTimeout : ConnectionEndReason.Inactivity, now);
+            return DueNow.LastLine;
+        }
+
+        if (now >= _heldUntil)
+        {
+            EndHold();
+            return DueNow.Held;
+        }
+
+        if (now >= _keepAliveAt)
+        {
+            KeepAlive(isOn: true, now);
+            return DueNow.KeepAlive;
+        }
+
+        if (_wantsRest && Idle(now) >= PauseMilliseconds)
+        {
+            _wantsRest = false;
+            return DueNow.Rest;
+        }
+
+        return DueNow.Nothing;
+    }
+}

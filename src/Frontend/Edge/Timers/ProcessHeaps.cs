@@ -1,0 +1,66 @@
+using System.Runtime.InteropServices;
+
+namespace MailCluster.Frontend.Edge.Timers;
+
+/// <summary>
+/// Returns freed memory to the system from the managed heap and from the native heap that TLS, the store and the JIT
+/// use. The native calls exist only in glibc, and are skipped with other C libraries.
+/// </summary>
+internal static class ProcessHeaps
+{
+    // M_ARENA_MAX in glibc's malloc.h.
+    private const int ArenaMax = -8;
+
+    /// <summary>
+    /// The largest managed heap to compact under load. The pause must be far shorter than a cluster lease.
+    /// </summary>
+    private const long CompactedOctetsMost = 256 * 1024 * 1024;
+
+    /// <summary>
+    /// Limits malloc to one arena per four cores. Call it before the first connection. By default glibc creates up to
+    /// eight per core, and memory freed in one is not reused by another. An idle TLS connection then costs 58 KiB
+    /// instead of 35 KiB.
+    /// </summary>
+    public static void LimitArenas() =>
+        Call(static () => MallOpt(ArenaMax, Math.Max(1, Environment.ProcessorCount / 4)));
+
+    /// <summary>Returns the free pages of both heaps to the system. It pauses all managed threads.</summary>
+    public static void Release()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        Call(static () => MallocTrim(0));
+    }
+
+    /// <summary>Releases memory while clients are being served. A large managed heap is left to the runtime.</summary>
+    public static void ReleaseUnderLoad()
+    {
+        if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMost)
+        {
+            Release();
+        }
+        else
+        {
+            Call(static () => MallocTrim(0));
+        }
+    }
+
+    private static void Call(Func<int> call)
+    {
+        try
+        {
+            _ = call();
+        }
+        catch (Exception e) when (e is EntryPointNotFoundException or DllNotFoundException)
+        {
+            // Not glibc.
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "mallopt")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int MallOpt(int parameter, int value);
+
+    [DllImport("libc", EntryPoint = "malloc_trim")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int MallocTrim(nint pad);
+}

@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Wire;
+
+namespace MailCluster.Messages.Downgrading;
+
+/// <summary>
+/// Presents maildrops to POP3 clients that have not enabled UTF8 (RFC 6856 §2.1). Every message stays readable, and its
+/// listed size is that of the downgraded form. Each node computes a size once, from the header, and caches it.
+/// </summary>
+internal sealed class SurrogateMaildrops(IMailStore store)
+{
+    /// <summary>The cache holds about 10 MB at this size. It is cleared when it is full.</summary>
+    private const int SizesMax = 100_000;
+
+    private readonly ConcurrentDictionary<BodyId, Difference> _differences = new();
+
+    /// <summary>Returns the downgraded maildrop, or the original snapshot and store if no message needs UTF8.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<(MaildropSnapshot Snapshot, IBodyStore Bodies)> ShowAsync(
+        MaildropSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        var surrogates = snapshot.Messages.Where(static entry => entry.HasUtf8Header)
+            .Select(static entry => entry.Body).ToHashSet();
+        if (surrogates.Count == 0)
+        {
+            return (snapshot, store.Bodies);
+        }
+
+        var messages = ImmutableArray.CreateBuilder<MessageEntry>(snapshot.Messages.Length);
+        foreach (var entry in snapshot.Messages)
+        {
+            messages.Add(surrogates.Contains(entry.Body) ? await ShowAsync(entry, cancellationToken) : entry);
+        }
+
+        return (snapshot with { Messages = messages.MoveToImmutable() }, new SurrogateBodies(store.Bodies, surrogates));
+    }
+
+    private async ValueTask<MessageEntry> ShowAsync(MessageEntry entry, CancellationToken cancellationToken)
+    {
+        if (!_differences.TryGetValue(entry.Body, out var difference))
+        {
+            difference = await ReckonAsync(entry, cancellationToken);
+            if (_differences.Count >= SizesMax)
+            {
+                _differences.Clear();
+            }
+
+            _differences[entry.Body] = difference;
+        }
+
+        return entry with
+        {
+            Octets = (uint)(entry.Octets + difference.Octets),
+            WireOctets = (uint)(entry.WireOctets + difference.WireOctets),
+        };
+    }
+
+    private async ValueTask<Difference> ReckonAsync(MessageEntry entry, CancellationToken cancellationToken)
+    {
+        var stored = await StoredHeader.ReadAsync(store.Bodies, entry.Body, cancellationToken);
+        var shown = AsciiHeader.Of(stored).Length;
+        var wire = new WireOctetCounter();
+        wire.Add(stored);
+        var isAll = stored.Length == entry.Octets;
+        return new(shown - stored.Length, shown - (entry.EndsLinesInCrLf ? wire.Total(finish: isAll) : stored.Length));
+    }
+
+    private readonly record struct Difference(long Octets, long WireOctets);
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using System.Net;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Outbound;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.Routing;
+using MailCluster.Shared;
+
+namespace MailCluster.Remote.RelayDomains;
+
+/// <summary>
+/// Routes the mail of a relay domain to its relay hosts, and leaves all other mail to <paramref name="others"/>. A
+/// configured route for exactly that domain takes precedence, because only it can have a login.
+/// </summary>
+internal sealed class RelayRoutes(
+    RouteFinder others, AccountDirectory directory, RouteOptions options, IDnsLookup dns) : IRouteFinder
+{
+    private const int ImplicitTlsPort = 465;
+
+    private readonly RouteTable _configured = new(options.Routes);
+
+    public async ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken) =>
+        await directory.FindHostedAsync(queue.Domain, cancellationToken) is { Relay: { } relay }
+        && !(_configured.Find(queue) is { Hosts.IsEmpty: false } route && !route.Domain.StartsWith('*'))
+            ? await FindAsync(RelayTarget.FromStored(relay), cancellationToken)
+            : await others.FindAsync(queue, cancellationToken);
+
+    public bool HasOwnRoute(QueueKey queue) => others.HasOwnRoute(queue);
+
+    /// <summary>Returns why the host must not be used, or null. A name that does not resolve is no obstacle.</summary>
+    public async ValueTask<string?> FindObstacleAsync(
+        RelayHost host, bool isNamedByHost, CancellationToken cancellationToken) =>
+        ObstacleOf(host, await AddressesAsync(host, isNamedByHost, cancellationToken));
+
+    /// <summary>A host that cannot be used is a configuration error, so the mail is deferred and not bounced.</summary>
+    private async ValueTask<RouteAnswer> FindAsync(RelayTarget target, CancellationToken cancellationToken)
+    {
+        ImmutableArray<RemoteHost> hosts = [];
+        string? obstacle = null;
+        foreach (var host in target.Hosts)
+        {
+            var addresses = await AddressesAsync(host, target.IsNamedByHost, cancellationToken);
+            if (ObstacleOf(host, addresses) is { } found)
+            {
+                obstacle ??= found;
+            }
+            else if (!addresses.InOrder.IsEmpty)
+            {
+                hosts = hosts.Add(new(
+                    host.Name, host.Port, addresses.InOrder, DemandOf(target.Tls, host.Name),
+                    IsTlsFromStart: host.Port == ImplicitTlsPort, IsNameTrusted: true));
+            }
+        }
+
+        return !hosts.IsEmpty ? new RouteAnswer.Hosts(hosts)
+            : obstacle is not null ? new RouteAnswer.NotNow(new RemoteReply(0, "4.4.4", obstacle))
+            : RouteReplies.NoRelay(target.Hosts[0].Name);
+    }
+
+    private static TlsDemand DemandOf(RelayTls tls, string host) => tls switch
+    {
+        RelayTls.Required => TlsDemand.Encrypted.Instance,
+        RelayTls.Verified => new TlsDemand.Verified([host]),
+        _ => TlsDemand.Opportunistic.Instance,
+    };
+
+    private string? ObstacleOf(RelayHost host, HostAddresses addresses) =>
+        host.Port == options.ExchangerPort && addresses.InOrder.Any(options.OwnAddresses.Contains)
+            ? $"The relay host {host} is this server, so mail would loop"
+            : addresses is { InOrder.IsEmpty: true, LeftOut: { } leftOut }
+                ? $"The relay host {host} has the address {leftOut}, which is not in Outbound.AllowedNetworks" : null;
+
+    private async ValueTask<HostAddresses> AddressesAsync(
+        RelayHost host, bool isNamedByHost, CancellationToken cancellationToken) =>
+        IPAddress.TryParse(host.Name, out var literal) ? HostAddresses.Of([literal], options, isNamedByHost)
+            : await HostAddresses.FindAsync(dns, options, host.Name, isNamedByHost, cancellationToken);
+}
