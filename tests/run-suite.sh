@@ -127,7 +127,7 @@ case $suite in
   fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
   ActorKit.Tests) run_xunit2 ;;
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
-  seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*What_is_promised*' ;;
+  seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*_hold_under_random_faults*' ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;

@@ -22,7 +22,7 @@ public sealed class EdgeStageTests : ActorKit
     public EdgeStageTests() => _materializer = Sys.Materializer();
 
     [Fact]
-    public void Connections_pass_in_the_order_of_their_verdicts_and_those_refused_do_not()
+    public void Admitted_connections_pass_in_verdict_order_and_refused_ones_are_dropped()
     {
         var (clients, sessions) = RunAsk(max: 10);
         sessions.Request(10);
@@ -46,7 +46,7 @@ public sealed class EdgeStageTests : ActorKit
     }
 
     [Fact]
-    public void Behind_as_many_as_may_wait_nobody_is_asked_about()
+    public void No_admission_is_requested_while_the_waiting_queue_is_full()
     {
         var (clients, sessions) = RunAsk(max: 2);
         sessions.Request(10);
@@ -62,7 +62,7 @@ public sealed class EdgeStageTests : ActorKit
     }
 
     [Fact]
-    public void A_graph_that_ends_ends_those_that_have_passed_and_have_no_session_yet()
+    public void Stopping_the_graph_closes_admitted_connections_without_a_session()
     {
         var (clients, sessions) = RunAsk(max: 10);
         clients.SendNext(0);
@@ -102,7 +102,7 @@ public sealed class EdgeStageTests : ActorKit
     }
 
     [Fact]
-    public async Task A_listener_accepts_as_much_as_is_asked_for_and_the_next_graph_goes_on_with_it()
+    public async Task A_listener_accepts_on_demand_and_is_reused_by_the_next_graph()
     {
         await using var listener = new QueueListener();
         var accepts = new Accepts(listener);

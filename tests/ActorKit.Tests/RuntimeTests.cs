@@ -18,7 +18,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task A_question_to_an_idle_inline_actor_is_answered_when_it_returns()
+    public async Task An_ask_to_an_idle_inline_actor_completes_synchronously()
     {
         var echo = Inline(Echo.Props());
         Assert.Equal(1, await Question.AskAsync<int>(Sys, echo, 1, Second));
@@ -31,7 +31,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task A_question_that_nobody_answers_ends_at_its_deadline()
+    public async Task An_unanswered_ask_times_out_at_its_deadline()
     {
         var silent = Sys.ActorOf(Silent.Props());
         var answer = Question.AskAsync<int>(Sys, silent, 1, Second).AsTask();
@@ -42,7 +42,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task Who_asked_a_turn_that_fails_hears_of_it_and_the_actor_goes_on()
+    public async Task A_handler_exception_fails_the_ask_and_the_actor_continues()
     {
         var echo = Sys.ActorOf(Echo.Props(), "echo");
         Assert.Equal(AskFailure.Failed, await WhyAsync(AskAsync(echo, new Letter(-1))));
@@ -53,7 +53,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task Who_asks_an_actor_that_has_ended_hears_of_it_at_once_and_so_does_who_asks_a_system_that_has()
+    public async Task An_ask_to_a_stopped_actor_or_system_fails_immediately()
     {
         var echo = Sys.ActorOf(Echo.Props());
         Watch(echo);
@@ -68,7 +68,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task Over_its_bound_a_mailbox_refuses_what_can_be_refused_and_takes_answers()
+    public async Task A_full_actor_mailbox_rejects_requests_but_accepts_replies()
     {
         using var gate = new ManualResetEventSlim();
         var busy = Sys.ActorOf(Props.Create(() => new Busy(gate, TestActor)).WithMailbox("tiny"));
@@ -99,7 +99,7 @@ public sealed class RuntimeTests : ActorKit
     }
 
     [Fact]
-    public async Task Turns_that_inline_turns_start_run_after_them_on_the_same_thread()
+    public async Task Nested_inline_messages_run_afterwards_on_the_same_thread()
     {
         var last = Inline(Props.Create(() => new Threads(null)));
         var first = Inline(Props.Create(() => new Threads(last)));

@@ -23,7 +23,7 @@ public sealed class ShardActorTests : ActorKit
     public ShardActorTests() => _shards = new ShardActors(Sys);
 
     [Fact]
-    public async Task An_idle_mailbox_ends_and_the_next_request_starts_another()
+    public async Task An_idle_mailbox_stops_and_the_next_request_restarts_it()
     {
         var region = NewRegion(new MailboxOptions { IdleTimeout = TimeSpan.FromMinutes(4) });
         Assert.Null(await region.SnapshotAsync(new(1), Long));
@@ -39,7 +39,7 @@ public sealed class ShardActorTests : ActorKit
     }
 
     [Fact]
-    public async Task Mailboxes_that_make_room_for_each_other_lose_no_request()
+    public async Task Mailboxes_that_evict_each_other_lose_no_request()
     {
         var region = NewRegion(new MailboxOptions { AliveMax = ShardGroup.Count });
         MailboxId[] mailboxes = [.. InOneShard().Take(8)];
@@ -67,7 +67,7 @@ public sealed class ShardActorTests : ActorKit
     }
 
     [Fact]
-    public async Task Beyond_twice_the_bound_a_mailbox_is_refused_until_one_that_was_asked_to_go_has_gone()
+    public async Task At_twice_the_limit_a_new_mailbox_is_refused_until_an_eviction_completes()
     {
         var region = NewRegion(new MailboxOptions { AliveMax = 1 });
         MailboxId[] mailboxes = [.. InOneShard().Take(3)];

@@ -17,7 +17,7 @@ public sealed class SeededSchedulerTests
     private const ulong PlayedBefore = 11789925307571895507;
 
     [Fact]
-    public void One_seed_gives_one_run()
+    public void The_same_seed_gives_the_same_run()
     {
         for (var seed = 1UL; seed <= 20; seed++)
         {
@@ -37,7 +37,7 @@ public sealed class SeededSchedulerTests
     public void A_run_is_the_same_in_every_process() => Assert.Equal(PlayedBefore, Play(42).Trace);
 
     [Fact]
-    public void Code_that_waits_for_what_cannot_happen_is_reported()
+    public void A_deadlock_is_reported()
     {
         var scheduler = new SeededScheduler(1);
         var never = new TaskCompletionSource();
@@ -54,7 +54,7 @@ public sealed class SeededSchedulerTests
     }
 
     [Fact]
-    public void Time_goes_on_as_far_as_awaited_delays_need()
+    public void Virtual_time_advances_to_complete_awaited_delays()
     {
         var scheduler = new SeededScheduler(1);
         scheduler.Run(async () =>

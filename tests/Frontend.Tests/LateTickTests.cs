@@ -9,7 +9,7 @@ namespace MailCluster.Frontend.Tests;
 public sealed class LateTickTests
 {
     [Fact]
-    public async Task A_tick_that_comes_when_the_node_is_taken_down_throws_nothing()
+    public async Task A_timer_tick_during_shutdown_does_not_throw()
     {
         var time = new RecordedTimers();
         var node = new RunningNode { Time = time };

@@ -33,7 +33,7 @@ public sealed class AdministratorDayTests : IDisposable
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
-    public void A_day_from_an_upgrade_over_new_customers_and_a_complaint_to_a_restore()
+    public void An_administrator_upgrades_adds_tenants_traces_a_complaint_and_restores()
     {
         Tool.Require("openssl");
         RenewCertificate();

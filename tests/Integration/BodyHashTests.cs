@@ -21,7 +21,7 @@ public sealed class BodyHashTests(ITestOutputHelper output)
     [Fact]
     [Trait("Requirement", "EX07-RFC-1652")]
     [Trait("Requirement", "EX07-RFC-3030")]
-    public void A_thousand_messages_of_every_kind_come_back_octet_for_octet()
+    public void A_thousand_messages_of_every_kind_are_retrieved_byte_for_byte()
     {
         Random random = Seeded();
         using Workplace workplace = new();

@@ -300,7 +300,7 @@ public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-3207")]
-    public void The_first_octets_of_a_handshake_are_never_taken_for_pipelined_plain_text()
+    public void Handshake_bytes_are_never_mistaken_for_pipelined_plain_text()
     {
         // The ClientHello follows the 220 immediately. Many parallel clients make the server fall behind.
         Parallel.For(0, 400, new ParallelOptions { MaxDegreeOfParallelism = 8 }, _ =>
@@ -313,7 +313,7 @@ public sealed class ClientTests(ClientNode fixture) : IClassFixture<ClientNode>
     }
 
     [Fact]
-    public void What_a_client_pipelines_behind_STARTTLS_is_not_taken_as_said_under_TLS()
+    public void Commands_pipelined_after_STARTTLS_are_not_run_under_TLS()
     {
         using Dialogue smtp = Dialogue.Smtp(Node.Smtp);
         smtp.Send("STARTTLS\r\nMAIL FROM:<injected@elsewhere.test>\r\n");

@@ -19,7 +19,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<Sha
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
-    public void An_import_at_any_node_keeps_ids_order_and_octets_and_brings_nothing_twice()
+    public void An_import_on_any_node_keeps_ids_order_and_bytes_without_duplicates()
     {
         const int Messages = 150;
         NodeCluster cluster = shared.Cluster;
@@ -50,7 +50,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<Sha
     }
 
     [Fact]
-    public void Folders_come_with_their_UIDs_wherever_the_home_of_the_mailbox_is()
+    public void Folders_keep_their_UIDs_whichever_node_owns_the_mailbox()
     {
         const int Messages = 60;
         NodeCluster cluster = shared.Cluster;
@@ -76,7 +76,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<Sha
     }
 
     [Fact]
-    public async Task The_home_that_is_killed_in_the_middle_leaves_every_message_there_once()
+    public async Task Killing_the_owner_during_an_import_leaves_every_message_once()
     {
         const int Messages = 1200;
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users);

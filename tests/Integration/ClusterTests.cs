@@ -66,7 +66,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_node_that_stands_still_for_longer_than_its_lease_writes_nothing_that_is_not_its_own_afterwards()
+    public void A_node_paused_beyond_its_lease_does_not_write_to_lost_shards()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
         ClusterLoad load = Begin(cluster);
@@ -165,7 +165,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_node_that_drains_while_the_database_is_away_gives_its_shards_when_it_is_back()
+    public void A_drain_during_a_database_outage_hands_over_shards_after_recovery()
     {
         using NodeCluster cluster = NodeCluster.Start(2, Users);
         cluster[1].Deliver(1, "Subject: x\r\n\r\nbody\r\n");
@@ -199,7 +199,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void While_the_database_is_away_clients_are_told_so_and_all_goes_on_when_it_is_back()
+    public void A_database_outage_gives_temporary_errors_and_service_resumes_afterwards()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
         ClusterLoad load = Begin(cluster);

@@ -99,7 +99,7 @@ public sealed class ConformanceCommandTests
     }
 
     [Fact]
-    public void A_server_that_is_not_there_is_told_from_one_that_fails()
+    public void An_unreachable_server_is_distinguished_from_a_failing_one()
     {
         ToolResult result = Tool.Try(Programs.MailCluster, null, "conformance", "--target", "127.0.0.1:1");
 

@@ -22,7 +22,7 @@ public sealed class DatabaseFailoverTests(ITestOutputHelper output)
             : Random.Shared.Next(1_000_000);
 
     [Fact]
-    public void After_a_standby_took_over_all_is_there_once_and_the_nodes_serve_again_by_themselves()
+    public void After_a_database_failover_all_mail_exists_once_and_nodes_recover()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users, hasStandby: true);
         PostgresServer standby = cluster.Standby!;

@@ -7,7 +7,7 @@ namespace MailCluster.Integration;
 public sealed class DiskFullTests
 {
     [Fact]
-    public void A_full_disk_refuses_for_the_time_being_loses_nothing_and_serves_again_when_there_is_room()
+    public void A_full_disk_defers_mail_loses_nothing_and_recovers()
     {
         Tool.RequireRoot();
         using Workplace workplace = new();

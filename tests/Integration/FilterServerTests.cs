@@ -40,7 +40,7 @@ public sealed class FilterServerTests : IDisposable
     }
 
     [Fact]
-    public void Clamav_and_rspamd_refuse_what_they_are_for_and_let_the_rest_pass()
+    public void Clamav_and_rspamd_reject_viruses_and_spam_and_pass_other_mail()
     {
         using Node node = StartNode("OnInfected Reject\nRejectMsg Infected with %v\nAddHeader Add");
         using Dialogue dialogue = Dialogue.Smtp(node.Smtp);

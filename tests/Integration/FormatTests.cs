@@ -162,7 +162,7 @@ public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-2426")]
-    public void A_visiting_card_is_carried() => Carries(10, """
+    public void A_vCard_is_carried() => Carries(10, """
         Content-Type: text/directory; charset=utf-8; profile="vCard"
         Content-Transfer-Encoding: 8bit
 
@@ -228,7 +228,7 @@ public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-3851")]
-    public void A_signature_in_the_clear_is_good_after_the_journey()
+    public void A_clear_signed_message_verifies_after_delivery()
     {
         byte[] message = OpenSsl("cms", "-sign", "-signer", Certificate(), "-inkey", Key(), "-subject", "signed");
         Assert.Contains("multipart/signed", Encoding.Latin1.GetString(message), StringComparison.Ordinal);
@@ -239,7 +239,7 @@ public sealed class FormatTests(FormatNode fixture) : IClassFixture<FormatNode>
     [Fact]
     [Trait("Requirement", "EX07-RFC-3851")]
     [Trait("Requirement", "EX07-RFC-2311")]
-    public void An_opaque_signature_and_an_encrypted_message_are_good_after_the_journey()
+    public void Opaque_signed_and_encrypted_messages_are_valid_after_delivery()
     {
         byte[] signed = OpenSsl("smime", "-sign", "-nodetach", "-signer", Certificate(), "-inkey", Key());
         Assert.Contains("smime-type=signed-data", Encoding.Latin1.GetString(signed), StringComparison.Ordinal);

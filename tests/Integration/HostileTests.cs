@@ -85,7 +85,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     [InlineData("pop3, a command")]
     [InlineData("smtp, 10000 commands and nothing read")]
     [InlineData("pop3, 10000 commands and nothing read")]
-    public void One_hundred_such_connections_at_once_take_at_most_256_KiB_each(string kind)
+    public void One_hundred_connections_with_endless_lines_take_at_most_256_KiB_each(string kind)
     {
         using Workplace workplace = new();
         using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2 });
@@ -144,7 +144,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     [InlineData("ConnectionInactivityTimeout", false)]
     [Trait("Requirement", "OXSMTP-EV-01")]
     [Trait("Requirement", "OXSMTP-EV-02")]
-    public void A_client_that_drips_octets_or_is_silent_is_ended_with_421_in_time(string limit, bool drips)
+    public void A_slow_or_silent_client_times_out_with_421(string limit, bool drips)
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
@@ -212,7 +212,7 @@ public sealed class HostileTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-V0003")]
-    public void A_POP3_client_that_is_silent_is_told_so_and_nothing_is_deleted()
+    public void A_silent_POP3_client_times_out_and_nothing_is_deleted()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };

@@ -15,7 +15,7 @@ public sealed class ImapBesideDovecotTests
     private static readonly string[] SpecialFolders = ["Archive", "Drafts", "Junk", "Sent", "Trash"];
 
     [Fact]
-    public async Task Each_difference_is_explained_by_a_clause()
+    public async Task Each_difference_from_Dovecot_is_explained_by_a_clause()
     {
         ImapScript[] scripts = [.. ImapScript.All()];
         using Workplace ourPlace = new();

@@ -25,7 +25,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
             : Random.Shared.Next(1_000_000);
 
     [Fact]
-    public void Sessions_at_all_nodes_hear_of_each_change_once_and_in_order()
+    public void Sessions_on_all_nodes_see_each_change_once_and_in_order()
     {
         output.WriteLine($"MAILCLUSTER_SEED={Seed}");
         using NodeCluster cluster = NodeCluster.Start(Nodes, 3, ImapNode.Configure);
@@ -41,7 +41,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
 
     /// <summary>Each mailbox has several clients, spread over all nodes, while mail arrives.</summary>
     [Fact]
-    public async Task Mail_programs_are_told_nothing_that_contradicts_while_a_node_is_killed()
+    public async Task Clients_get_consistent_responses_while_a_node_is_killed()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, 6, ImapNode.Configure);
         using Workplace workplace = new();
@@ -74,7 +74,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Mbsync_doubles_and_loses_nothing_while_the_mailbox_s_home_is_killed()
+    public void Mbsync_neither_duplicates_nor_loses_mail_when_the_owner_is_killed()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, 1, ImapNode.Configure);
         using Workplace workplace = new();

@@ -16,7 +16,7 @@ public sealed class ImapImportTests : IDisposable
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
-    public void An_account_comes_as_it_was_and_a_last_pass_brings_what_came_late()
+    public void An_account_is_copied_unchanged_and_a_final_pass_adds_late_mail()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);
         string user = Node.User(1);
@@ -62,7 +62,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Killed_in_the_middle_and_begun_again_it_brings_every_message_once()
+    public async Task A_killed_and_restarted_import_copies_every_message_once()
     {
         const int Messages = 1500;
         using Dovecot dovecot = new(_workplace, hasImap: true);
@@ -101,7 +101,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
-    public void A_list_of_accounts_goes_on_behind_one_that_fails()
+    public void A_failed_account_does_not_stop_the_other_accounts()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);
         Fill(dovecot, Node.User(1));
@@ -121,7 +121,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
-    public void What_cannot_be_copied_is_told_with_an_exit_code()
+    public void A_copy_failure_is_reported_with_an_exit_code()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);
         using Node node = Start();
@@ -138,7 +138,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
-    public void Every_copy_of_the_documentation_works_as_it_is_written()
+    public void Every_documented_IMAP_import_command_works()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);
         Fill(dovecot, Node.User(1));

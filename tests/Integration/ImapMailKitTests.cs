@@ -105,7 +105,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
-    public void MailKit_that_compresses_appends_many_reads_them_and_hears_of_more()
+    public void MailKit_appends_reads_and_gets_updates_with_compression()
     {
         int user = fixture.NextUser();
         using ImapClient client = ImapNode.Open(fixture.Imaps, user);
@@ -113,7 +113,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
-    public void So_it_does_without_TLS()
+    public void Compression_works_without_TLS()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
@@ -128,7 +128,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
-    public void A_client_that_says_it_compresses_and_does_not_is_sent_away()
+    public void A_client_that_sends_plain_data_after_COMPRESS_is_disconnected()
     {
         using ImapDialogue client = new(fixture.Imaps, fixture.NextUser());
         client.Ask("COMPRESS DEFLATE");
@@ -138,7 +138,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
-    public void MailKit_has_messages_sorted_by_what_people_read()
+    public void MailKit_sorts_messages_by_decoded_text()
     {
         using ImapClient client = ImapNode.Open(fixture.Imaps, fixture.NextUser());
         IMailFolder inbox = client.Inbox!;
@@ -164,7 +164,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
-    public void MailKit_that_idles_hears_of_new_changed_and_removed_messages()
+    public void An_idling_MailKit_client_sees_new_changed_and_removed_messages()
     {
         int user = fixture.NextUser();
         using ImapClient idle = ImapNode.Open(fixture.Imaps, user);

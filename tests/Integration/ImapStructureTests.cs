@@ -45,7 +45,7 @@ public sealed class ImapStructureTests(ImapNode fixture) : IClassFixture<ImapNod
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void What_is_sent_or_stored_is_fetched_as_it_was_whole_and_by_part(string kind)
+    public void Sent_and_appended_messages_are_fetched_unchanged_whole_and_by_part(string kind)
     {
         ImapSample sample = ImapSample.All.Single(each => each.Kind == kind);
         int user = fixture.NextUser();

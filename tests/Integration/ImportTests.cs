@@ -22,7 +22,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("%g", new[] { "--uidl-format", "%g" })]
     [Trait("Requirement", "STANXPOP3-C0009")]
     [Trait("Requirement", "STANXPOP3-C0007")]
-    public void What_Dovecot_showed_by_POP3_is_shown_to_the_letter_after_the_import(string format, string[] options)
+    public void POP3_output_after_an_import_matches_Dovecot_exactly(string format, string[] options)
     {
         using Dovecot dovecot = new(_workplace, format);
         string user = Node.User(1);
@@ -58,7 +58,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("bz2")]
     [InlineData("lz4")]
     [InlineData("zstd")]
-    public void What_Dovecot_packed_comes_as_Dovecot_shows_it_and_once_although_it_was_read_in_between(string packing)
+    public void Compressed_Dovecot_mail_is_imported_once_even_if_read_between_passes(string packing)
     {
         using Dovecot dovecot = new(_workplace, "%g", packing);
         string user = Node.User(1);
@@ -218,7 +218,7 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
-    public void What_cannot_be_imported_is_told_with_an_exit_code()
+    public void An_import_failure_is_reported_with_an_exit_code()
     {
         using Node node = Node.Start(new NodeSettings(_workplace));
         string mbox = _workplace.Write("mbox", "Subject: x\n\nbody\n");

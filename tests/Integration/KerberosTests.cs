@@ -68,7 +68,7 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
     [InlineData("stranger")]
     [InlineData("user0001/admin")]
     [Trait("Requirement", "EX07-RFC-4120")]
-    public void Who_has_a_ticket_and_no_mailbox_of_that_name_is_refused(string principal)
+    public void A_principal_without_a_mailbox_is_refused(string principal)
     {
         CurlLogin user = As(principal);
 
@@ -105,7 +105,7 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
     [InlineData("user0002@example.test", true)]
     [InlineData("user0001@EXAMPLE.TEST", false)]
     [Trait("Requirement", "EX07-RFC-4120")]
-    public void Nobody_acts_for_another(string authorizationIdentity, bool isAllowed)
+    public void An_authorization_identity_of_another_user_is_refused(string authorizationIdentity, bool isAllowed)
     {
         Tool.Require("gsasl");
 

@@ -15,7 +15,7 @@ public sealed class LimitTests
 {
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-16")]
-    public void A_source_may_hold_so_many_connections_and_gets_back_what_ends_whatever_way()
+    public void The_connection_limit_per_source_frees_slots_on_any_disconnect()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, gateway => gateway["MaxInboundConnectionPerSource"] = 3);
@@ -68,7 +68,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-16")]
-    public void A_source_may_take_a_share_of_the_places_that_are_left()
+    public void A_source_is_limited_to_a_share_of_the_remaining_slots()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, gateway =>
@@ -91,7 +91,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public void A_binding_holds_so_many_connections_over_all_its_addresses()
+    public void The_connection_limit_of_a_listener_covers_all_its_addresses()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, gateway => gateway["MaxInboundConnections"] = 3);
@@ -111,7 +111,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-08")]
-    public void A_source_may_send_so_many_messages_a_minute_whatever_connections_it_uses()
+    public void The_message_rate_of_a_source_covers_all_its_connections()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, gateway =>
@@ -142,7 +142,7 @@ public sealed class LimitTests
     [Trait("Requirement", "OXSMTP-EV-08")]
     [InlineData("User", "250")]
     [InlineData("All", "421 4.4.2")]
-    public void Messages_of_one_user_or_of_all_count_together(string source, string forAnother)
+    public void Message_rates_can_be_counted_per_user_or_globally(string source, string forAnother)
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
@@ -197,7 +197,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-14")]
-    public void A_user_whom_the_binding_does_not_know_is_sent_away_after_AUTH()
+    public void A_user_not_allowed_on_the_listener_is_disconnected_after_AUTH()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
@@ -212,7 +212,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-19")]
-    public void A_stranger_waits_for_an_error_and_once_more_at_the_next_connection()
+    public void An_unauthenticated_client_is_tarpitted_on_an_error_and_on_reconnect()
     {
         const int wait = 1000;
         using Workplace workplace = new();
@@ -245,7 +245,7 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-19")]
-    public void Who_has_logged_in_does_not_wait()
+    public void An_authenticated_client_is_not_tarpitted()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };

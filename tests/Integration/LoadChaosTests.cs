@@ -49,7 +49,7 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void What_is_not_in_a_network_of_its_own_is_not_cut_off()
+    public void A_process_without_its_own_network_namespace_is_not_partitioned()
     {
         Tool.RequireRoot();
         string ready = _workplace.Write("ready", $"{{\"pid\": {Environment.ProcessId}}}");

@@ -44,7 +44,7 @@ public sealed partial class LoadReportTests : IDisposable
     }
 
     [Fact]
-    public void The_page_needs_nothing_beside_it_and_shows_what_was_measured()
+    public void The_report_is_self_contained_and_shows_the_measurements()
     {
         Tool.Require("chromium");
         string file = Write("page", isGreen: false);

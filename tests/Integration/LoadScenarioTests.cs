@@ -53,7 +53,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
-    public async Task Sources_in_a_proxy_header_are_many_for_the_node_and_the_check_reads_with_one_too()
+    public async Task Load_and_verification_both_use_proxy_header_sources()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 20 };
         foreach (string section in (string[])["Smtp", "Pop3"])
@@ -77,7 +77,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
-    public async Task What_waits_in_the_spool_is_not_lost_and_is_found_when_it_has_arrived()
+    public async Task Spooled_mail_is_not_counted_as_lost_and_is_found_after_delivery()
     {
         Tool.Require("sqlite3");
         NodeSettings settings = new(_workplace) { SeedUsers = 1 };
@@ -111,7 +111,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
-    public void With_a_control_group_a_server_without_metrics_is_measured_until_it_rests()
+    public void A_server_without_metrics_is_measured_by_cgroup_until_it_is_idle()
     {
         Tool.RequireRoot();
         string group = $"mailcluster-test-{Environment.ProcessId}";

@@ -111,7 +111,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task What_somebody_plants_behind_the_server_s_back_is_found()
+    public async Task The_ledger_check_detects_tampering_with_the_store()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 20 };
         using Node node = Node.Start(settings);
@@ -133,7 +133,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     [InlineData("--chaos", "partition=1s/1s", "needs a cluster")]
     [InlineData("--rate", "0", "--rate takes a number above 0")]
     [InlineData("--token-file", "nowhere/token", "cannot be read")]
-    public void What_cannot_be_done_is_said_before_anything_is(string option, string value, string text)
+    public void An_impossible_run_is_refused_before_it_starts(string option, string value, string text)
     {
         ToolResult result = Try("load", Path.Combine(Programs.Root, "scenarios/smoke.json"), option, value);
         Assert.Equal(64, result.ExitCode);

@@ -38,7 +38,7 @@ public sealed partial class NewUserTests
     }
 
     [Fact]
-    public void Without_a_configuration_file_nothing_is_in_the_way_of_a_start()
+    public void A_node_starts_without_a_configuration_file()
     {
         string output = Tool.Run(Programs.MailCluster, "check-config");
         Assert.DoesNotContain("cannot", output, StringComparison.OrdinalIgnoreCase);

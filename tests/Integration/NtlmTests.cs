@@ -99,7 +99,7 @@ public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
     }
 
     [Fact]
-    public void Passwords_of_the_directory_go_with_the_name_that_Windows_has_for_a_user()
+    public void Directory_passwords_work_with_Windows_style_user_names()
     {
         Tool.Run(
             "curl", "-sSk", "--ssl-reqd", "--login-options", "AUTH=LOGIN", "-u", $"CORP\\user0001:{Node.Password(1)}",
@@ -140,7 +140,7 @@ public sealed class NtlmTests(NtlmNode fixture) : IClassFixture<NtlmNode>
     [Trait("Requirement", "OXSMTP-SASL-02")]
     [Trait("Requirement", "OXSMTP-SASL-03")]
     [Trait("Requirement", "OXSMTP-SASL-06")]
-    public void The_words_of_MS_OXSMTP_come_before_the_first_message_and_a_challenge_after_it()
+    public void The_MS_OXSMTP_reply_precedes_the_first_NTLM_message_and_a_challenge_follows()
     {
         using Dialogue smtp = Dialogue.Connect(Node.Smtp);
         smtp.Expect("220");

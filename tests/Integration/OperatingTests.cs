@@ -75,7 +75,7 @@ public sealed class OperatingTests
     }
 
     [Fact]
-    public async Task The_admin_interface_wants_its_token_and_describes_itself()
+    public async Task The_admin_API_requires_its_token_and_serves_its_description()
     {
         using Workplace workplace = new();
         using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 0 });

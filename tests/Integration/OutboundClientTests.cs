@@ -231,7 +231,7 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
     }
 
     [Fact]
-    public void Other_hosts_get_octet_for_octet_what_was_sent()
+    public void Remote_servers_receive_the_message_byte_for_byte()
     {
         const string Letter =
             "Subject: a\r\n\t(folded)  \r\nX-Odd:no blank \r\nDate: Mon, 7 Feb 1994 21:52:25 -0800\r\n"

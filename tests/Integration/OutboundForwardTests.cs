@@ -15,7 +15,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
     private Node Node => fixture.Running;
 
     [Fact]
-    public void An_alias_forwards_with_a_sender_of_ours_and_its_bounce_finds_the_first_sender()
+    public void An_alias_rewrites_the_sender_and_a_bounce_reaches_the_original_one()
     {
         Receiver outside = Hosts.Add("outside.test");
         Receiver far = Hosts.Add("far.test");
@@ -38,7 +38,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
     }
 
     [Fact]
-    public void What_the_host_behind_an_alias_refuses_is_told_to_the_first_sender()
+    public void A_rejection_of_an_alias_target_bounces_to_the_original_sender()
     {
         Receiver first = Hosts.Add("first.test");
         Hosts.Add("full.test", command => ValueTask.FromResult(
@@ -53,7 +53,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
     }
 
     [Fact]
-    public void A_loop_of_two_aliases_on_two_nodes_ends_and_the_sender_hears_of_it()
+    public void An_alias_loop_across_two_nodes_ends_with_a_bounce()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 0 };

@@ -24,7 +24,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
             : Random.Shared.Next(1_000_000);
 
     [Fact]
-    public void Whatever_dies_each_recipient_has_the_message_or_its_sender_a_report_that_names_him()
+    public void Despite_crashes_each_recipient_is_delivered_or_listed_in_a_bounce()
     {
         output.WriteLine($"MAILCLUSTER_SEED={Seed}");
         using OtherHosts hosts = new();

@@ -35,7 +35,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public void An_operator_holds_mail_lets_it_go_and_gives_it_back()
+    public void An_operator_holds_releases_and_bounces_mail()
     {
         using OtherHosts hosts = new();
         bool isOpen = false;
@@ -71,7 +71,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public void Mail_of_a_user_who_sends_to_too_many_is_held_until_an_operator_looks()
+    public void Mail_above_a_users_recipient_limit_is_held_for_an_operator()
     {
         using OtherHosts hosts = new();
         Receiver receiver = hosts.Add("far.test");

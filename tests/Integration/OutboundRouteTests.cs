@@ -35,7 +35,7 @@ public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<Send
     }
 
     [Fact]
-    public void Mail_for_a_domain_that_takes_none_or_is_not_there_comes_back()
+    public void Mail_for_a_null_MX_or_nonexistent_domain_bounces()
     {
         Hosts.Dns.AddExchanger("null.test", 0, "");
         Submission.Send(Node, 3, Letter, "bob@null.test");
@@ -46,7 +46,7 @@ public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<Send
     }
 
     [Fact]
-    public void A_host_that_puts_strangers_off_gets_the_mail_at_the_second_attempt()
+    public void A_greylisting_server_gets_the_mail_at_the_second_attempt()
     {
         int attempts = 0;
         Receiver receiver = Hosts.Add("grey.test", command => ValueTask.FromResult(
@@ -60,7 +60,7 @@ public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<Send
     }
 
     [Fact]
-    public void Of_several_recipients_the_report_names_only_those_that_were_refused()
+    public void A_bounce_lists_only_the_rejected_recipients()
     {
         Receiver receiver = Hosts.Add("strict.test", command => ValueTask.FromResult(
             command.StartsWith("RCPT TO:<nobody", StringComparison.Ordinal) ? "550 5.1.1 no such user" : null));
@@ -71,7 +71,7 @@ public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<Send
     }
 
     [Fact]
-    public void A_sender_hears_of_success_when_he_asked_for_it()
+    public void A_success_DSN_is_sent_on_request()
     {
         Receiver receiver = Hosts.Add("well.test");
         using Dialogue dialogue = Submission.LogIn(Node, 7);
@@ -95,7 +95,7 @@ public sealed class OutboundRouteTests(SendingNode fixture) : IClassFixture<Send
     }
 
     [Fact]
-    public void A_message_for_one_user_here_and_two_people_elsewhere_reaches_all_of_them_once()
+    public void One_local_and_two_remote_recipients_each_get_one_copy()
     {
         Receiver one = Hosts.Add("one.test");
         Receiver other = Hosts.Add("another.test");

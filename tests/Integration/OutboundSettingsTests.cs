@@ -165,7 +165,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
     }
 
     [Fact]
-    public void Of_10000_recipients_a_submission_takes_200_and_puts_off_the_rest()
+    public void A_submission_accepts_200_of_10000_recipients_and_defers_the_rest()
     {
         Receiver receiver = Hosts.Add("many.test");
         using Dialogue dialogue = Submission.LogIn(Node, 2);
@@ -176,7 +176,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
     }
 
     [Fact]
-    public void Where_a_binding_takes_10000_recipients_the_message_is_held()
+    public void A_message_accepted_with_10000_recipients_is_held()
     {
         Receiver receiver = Hosts.Add("flood.test");
         using Dialogue dialogue = Dialogue.Smtp(Node.Endpoint("others"), tls: true);
@@ -210,7 +210,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
     [Theory]
     [InlineData("by-name.test", 4)]
     [InlineData("by-address.test", 5)]
-    public void Mail_for_a_foreign_domain_that_leads_to_this_node_comes_back_untried(string domain, int user)
+    public void Mail_for_a_remote_domain_that_points_to_this_node_bounces_immediately(string domain, int user)
     {
         Hosts.Dns.AddExchanger(domain, 10, $"mx10.{domain}");
         Submission.Send(Node, user, "Subject: round\r\n\r\nbody\r\n", $"bob@{domain}");

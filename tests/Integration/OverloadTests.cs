@@ -11,7 +11,7 @@ public sealed class OverloadTests
 {
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public void A_store_that_is_slow_turns_new_strangers_away_and_nobody_else()
+    public void A_slow_store_sheds_only_new_gateway_clients()
     {
         Tool.Require("strace");
         using Workplace workplace = new();

@@ -67,7 +67,7 @@ public sealed partial class PackageTests
     private static readonly string Folder = Path.Combine(Programs.Root, "artifacts/packages");
 
     [Fact]
-    public void The_one_file_serves_where_no_runtime_is()
+    public void The_single_file_executable_runs_without_an_installed_runtime()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace)
@@ -121,7 +121,7 @@ public sealed partial class PackageTests
     /// its own network, so it leaves nothing behind and uses none of the host's ports.
     /// </summary>
     [Fact]
-    public void The_debian_package_is_installed_serves_ports_25_and_110_and_goes_again()
+    public void The_debian_package_installs_serves_ports_25_and_110_and_uninstalls()
     {
         Tool.RequireRoot();
         Tool.Require("dpkg", "setpriv", "unshare", "ip", "curl");

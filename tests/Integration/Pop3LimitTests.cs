@@ -14,7 +14,7 @@ namespace MailCluster.Integration;
 public sealed class Pop3LimitTests
 {
     [Fact]
-    public void The_node_holds_so_many_connections_over_all_bindings()
+    public void The_connection_limit_of_the_node_covers_all_listeners()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
@@ -36,7 +36,7 @@ public sealed class Pop3LimitTests
     }
 
     [Fact]
-    public void A_source_holds_so_many_connections_over_all_bindings()
+    public void The_connection_limit_per_source_covers_all_listeners()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
@@ -64,7 +64,7 @@ public sealed class Pop3LimitTests
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-2449")]
-    public void A_user_holds_so_many_sessions_and_gets_back_what_ends_whatever_way()
+    public void The_session_limit_per_user_frees_slots_on_any_disconnect()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
@@ -97,7 +97,7 @@ public sealed class Pop3LimitTests
     }
 
     [Fact]
-    public void Guessing_from_many_connections_is_slowed_then_stopped_and_who_is_known_goes_on()
+    public void Password_guessing_is_delayed_then_blocked_while_known_clients_log_in()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };

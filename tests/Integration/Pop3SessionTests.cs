@@ -51,7 +51,7 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-V0007")]
-    public void TOP_sends_the_header_the_blank_line_and_so_many_lines()
+    public void TOP_sends_the_header_the_blank_line_and_the_requested_lines()
     {
         using Workplace workplace = new();
         using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 1 });

@@ -18,7 +18,7 @@ public sealed partial class PowerLossTests
     }
 
     [Fact]
-    public void The_same_check_fails_for_a_build_that_does_not_sync()
+    public void The_sync_check_fails_for_a_build_that_does_not_sync()
     {
         // eatmydata makes every fsync and fdatasync return without a system call.
         Tool.Require("eatmydata");

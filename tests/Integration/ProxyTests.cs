@@ -21,7 +21,7 @@ public sealed class ProxyTests
 
     [Theory]
     [MemberData(nameof(Headers))]
-    public void A_listed_peer_names_the_client(string expected, byte[] header)
+    public void A_trusted_proxy_supplies_the_client_address(string expected, byte[] header)
     {
         using Workplace workplace = new();
         using Node node = Node.Start(Trusting(workplace, "127.0.0.0/8"));
@@ -42,7 +42,7 @@ public sealed class ProxyTests
     [InlineData("PROXY TCP4 192.0.2.7\r\n")]
     [InlineData("EHLO client.example.test\r\n")]
     [InlineData("\r\n\r\n\0\r\nQUIX\nxxxxxxxxxxxxxxxx")]
-    public void A_listed_peer_without_a_good_header_is_closed_without_a_word(string header)
+    public void A_trusted_proxy_without_a_valid_header_is_closed_silently(string header)
     {
         using Workplace workplace = new();
         using Node node = Node.Start(Trusting(workplace, "127.0.0.0/8"));
@@ -52,7 +52,7 @@ public sealed class ProxyTests
     }
 
     [Fact]
-    public void A_header_from_anybody_else_is_a_command_that_is_unknown()
+    public void A_PROXY_header_from_an_untrusted_peer_is_an_unknown_command()
     {
         using Workplace workplace = new();
         using Node node = Node.Start(Trusting(workplace, "192.0.2.0/24"));

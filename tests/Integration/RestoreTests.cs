@@ -61,7 +61,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    public void A_backup_of_a_node_that_serves_makes_a_store_in_an_empty_place()
+    public void A_backup_of_a_running_node_restores_into_an_empty_directory()
     {
         using Workplace workplace = new();
         using Workplace empty = new();

@@ -12,7 +12,7 @@ public sealed class SaslOfferTests
     [Fact]
     [Trait("Requirement", "EX07-RFC-4954")]
     [Trait("Requirement", "EX07-RFC-4120")]
-    public void Without_users_file_and_keytab_neither_is_offered()
+    public void NTLM_and_GSSAPI_are_not_offered_without_a_users_file_and_keytab()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 0 };
@@ -29,7 +29,7 @@ public sealed class SaslOfferTests
     }
 
     [Fact]
-    public void What_is_configured_and_cannot_be_had_is_a_warning()
+    public void A_configured_but_unavailable_mechanism_causes_a_warning()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 0 };

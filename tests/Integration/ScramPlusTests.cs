@@ -37,7 +37,7 @@ public sealed class ScramPlusTests
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-4954")]
-    public void After_STARTTLS_and_over_POP3_it_is_the_same()
+    public void Channel_binding_works_after_STARTTLS_and_over_POP3()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, "ECDSA-SHA256");
@@ -66,7 +66,7 @@ public sealed class ScramPlusTests
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-4954")]
-    public void Another_binding_is_refused_and_so_is_a_client_that_was_kept_from_binding()
+    public void A_wrong_channel_binding_and_a_downgrade_are_refused()
     {
         using Workplace workplace = new();
         using Node node = Start(workplace, "ECDSA-SHA256");
@@ -84,7 +84,7 @@ public sealed class ScramPlusTests
     }
 
     [Fact]
-    public void It_is_offered_by_choice_only()
+    public void Scram_plus_is_offered_only_when_configured()
     {
         using Workplace workplace = new();
         using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 1 });

@@ -17,7 +17,7 @@ public sealed class SpoolTests
 {
     [Fact]
     [Trait("Group", "crashes")]
-    public async Task What_a_broken_mailbox_cannot_take_is_acknowledged_survives_kill_9_and_arrives_once_when_mended()
+    public async Task Mail_for_a_broken_mailbox_survives_kill_9_and_arrives_once_after_repair()
     {
         Tool.Require("sqlite3");
         using Workplace workplace = new();
@@ -70,7 +70,7 @@ public sealed class SpoolTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_connection_whose_time_is_over_while_its_message_waits_hears_250_and_then_421(bool tls)
+    public void A_connection_that_times_out_during_the_delivery_wait_gets_250_and_then_421(bool tls)
     {
         Tool.Require("sqlite3");
         using Workplace workplace = new();
@@ -91,7 +91,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_node_that_drains_acknowledges_what_waits_and_the_next_start_delivers_it()
+    public void A_draining_node_acknowledges_spooled_mail_and_delivers_it_after_restart()
     {
         Tool.Require("sqlite3");
         using Workplace workplace = new();
@@ -117,7 +117,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void Mail_for_a_mailbox_that_was_removed_meanwhile_stays_to_be_seen()
+    public void Mail_for_a_removed_mailbox_stays_visible_in_the_queue()
     {
         Tool.Require("sqlite3");
         using Workplace workplace = new();

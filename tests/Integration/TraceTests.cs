@@ -12,7 +12,7 @@ public sealed class TraceTests
     private const string Sender = "sender@elsewhere.test";
 
     [Fact]
-    public void What_became_of_messages_and_logins_is_found_and_counted()
+    public void Message_and_login_outcomes_are_traced_and_counted()
     {
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };

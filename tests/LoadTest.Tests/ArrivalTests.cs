@@ -6,7 +6,7 @@ namespace MailCluster.LoadTest.Tests;
 public sealed class ArrivalTests
 {
     [Fact]
-    public void Poisson_arrivals_have_the_rate_and_the_scatter_of_their_law()
+    public void Poisson_arrivals_have_the_expected_rate_and_variance()
     {
         var times = Times(ArrivalKind.Poisson, 1, TimeSpan.FromSeconds(1000), (1000, 100));
         Assert.InRange(times.Count, 100_000 - 1600, 100_000 + 1600); // five standard deviations

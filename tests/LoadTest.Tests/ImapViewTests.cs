@@ -12,7 +12,7 @@ public sealed class ImapViewTests
     private readonly List<string> _contradictions = [];
 
     [Fact]
-    public void What_fits_together_is_no_contradiction()
+    public void Consistent_responses_are_accepted()
     {
         var one = View(0);
         Say(one, "OK [UIDVALIDITY 7] valid", "3 EXISTS", "1 FETCH (UID 4 FLAGS (\\Seen) MODSEQ (9))",
@@ -36,7 +36,7 @@ public sealed class ImapViewTests
     [InlineData("1 FETCH (UID 4 FLAGS () MODSEQ (9))", "another session received the flags (\\Seen)")]
     [InlineData("2 FETCH (UID 3 FLAGS ())", "the preceding message has UID 4")]
     [InlineData("OK [UIDVALIDITY 8] valid", "the UIDVALIDITY was 7")]
-    public void What_does_not_is_told_with_the_reason(string response, string why)
+    public void Inconsistent_responses_are_reported_with_the_reason(string response, string why)
     {
         var view = View(0);
         Say(view, "OK [UIDVALIDITY 7] valid", "2 EXISTS", "1 FETCH (UID 4 FLAGS (\\Seen) MODSEQ (9))", response);

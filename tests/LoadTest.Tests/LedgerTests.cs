@@ -17,7 +17,7 @@ public sealed class LedgerTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void What_is_as_it_should_be_is_green()
+    public void A_consistent_ledger_passes()
     {
         Write(ledger =>
         {
@@ -57,7 +57,7 @@ public sealed class LedgerTests : IDisposable
     }
 
     [Fact]
-    public void What_was_not_acknowledged_may_be_there_once_and_not_twice()
+    public void An_unacknowledged_message_may_appear_at_most_once()
     {
         Write(ledger => ledger.Acknowledge(1, default, [0]));
         Assert.True(Judge((0, 1), (1, 7)).IsGreen);

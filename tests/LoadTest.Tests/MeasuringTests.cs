@@ -35,7 +35,7 @@ public sealed class MeasuringTests
     }
 
     [Fact]
-    public void Two_histograms_added_are_one_of_all_values()
+    public void Merged_histograms_equal_one_histogram_of_all_values()
     {
         var one = new LatencyHistogram();
         var other = new LatencyHistogram();
@@ -48,7 +48,7 @@ public sealed class MeasuringTests
     }
 
     [Fact]
-    public void A_generator_without_rest_says_that_it_is_the_bottleneck()
+    public void A_saturated_generator_reports_itself_as_the_bottleneck()
     {
         RunSecond Second(int at, double busy, long lag) => new(at, [], 1, busy, lag, double.NaN, 0);
 

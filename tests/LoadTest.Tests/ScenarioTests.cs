@@ -21,7 +21,7 @@ public sealed class ScenarioTests
 
     [Theory]
     [MemberData(nameof(Examples))]
-    public void Every_example_can_be_read_and_is_told_in_words(string file)
+    public void Every_example_can_be_parsed_and_described(string file)
     {
         var scenario = ScenarioFile.Read(Path.Combine(AppContext.BaseDirectory, "scenarios", file));
         var words = string.Join('\n', ScenarioText.Explain(scenario));
@@ -54,7 +54,7 @@ public sealed class ScenarioTests
     [InlineData("\"duration\"", "\"sizes\": { \"histogram\": [[4, 1], [2, 1]], \"source\": \"x\" }, \"duration\"", "must rise")]
     [InlineData("\"duration\"", "\"sizes\": { \"histogram\": [[4, 1], [8, 1]] }, \"duration\"", "where the histogram comes from")]
     [InlineData("\"duration\"", "\"users\": { \"make\": false }, \"duration\"", "users.password: must be given")]
-    public void What_is_wrong_is_named_with_its_place_and_what_to_change(string part, string instead, string fault)
+    public void An_error_names_its_location_and_the_fix(string part, string instead, string fault)
     {
         var text = Sound.Replace(part, instead, StringComparison.Ordinal);
         Assert.NotEqual(Sound, text);
@@ -64,7 +64,7 @@ public sealed class ScenarioTests
     }
 
     [Fact]
-    public void All_faults_are_said_at_once()
+    public void All_errors_are_reported_together()
     {
         var text = Sound.Replace("\"rate\": 5", "\"ratee\": 5", StringComparison.Ordinal)
             .Replace("\"10s\"", "10", StringComparison.Ordinal);
@@ -109,7 +109,7 @@ public sealed class ScenarioTests
     [Theory]
     [InlineData("203.0.113.1", "127.0.0.1", "203.0.113.1 is not an address of this machine")]
     [InlineData("127.1.0.1", "198.51.100.1", "loopback addresses, from which 198.51.100.1 cannot be reached")]
-    public async Task Sources_that_cannot_be_or_cannot_reach_a_target_are_named_before_the_run(
+    public async Task Invalid_or_unroutable_sources_are_reported_before_the_run(
         string first, string target, string fault)
     {
         var scenario = ScenarioFile.Parse(Sound.Replace("\"duration\"",

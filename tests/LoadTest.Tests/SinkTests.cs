@@ -61,7 +61,7 @@ public sealed class SinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Arrivals_go_on_while_a_server_says_nothing_and_latency_counts_from_their_time()
+    public async Task Arrivals_continue_while_a_server_hangs_and_latency_includes_the_wait()
     {
         // Slow and idle clients hold connections. Hostile clients get a reply unless they disconnect first.
         var result = await RunAsync(

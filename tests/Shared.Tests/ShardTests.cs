@@ -10,7 +10,7 @@ public sealed class ShardTests
     [InlineData(2, 241)]
     [InlineData(1000, 34)]
     [InlineData((7L << MailboxId.CellShift) + 1, 11)]
-    public void The_shard_of_a_mailbox_is_the_same_for_ever(long mailbox, int shard) =>
+    public void The_mapping_from_mailboxes_to_shards_is_stable(long mailbox, int shard) =>
         Assert.Equal(shard, new MailboxId(mailbox).Shard);
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed class SimulationTests
     private const int PlantedWithin = 1000;
 
     [Fact]
-    public void What_is_promised_holds_whatever_goes_wrong()
+    public void Invariants_hold_under_random_faults()
     {
         var seeds = int.Parse(
             Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "1500", CultureInfo.InvariantCulture);
@@ -42,7 +42,7 @@ public sealed class SimulationTests
         Assert.Null(SimulationRun.Of(seed).Failure);
 
     [Fact]
-    public async Task One_seed_is_one_run_in_every_process()
+    public async Task The_same_seed_gives_the_same_run_in_every_process()
     {
         string[] traces = await Task.WhenAll(TracesAsync(), TracesAsync());
         Assert.Equal(20, traces[0].Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);

@@ -5,7 +5,7 @@ namespace MailCluster.Tidy.Tests;
 public sealed class ConformanceTests
 {
     [Fact]
-    public void The_report_says_what_the_tests_say()
+    public void The_conformance_report_matches_the_tests()
     {
         string now = Requirements.Write();
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_WRITE_DOCS") == "1")
@@ -47,7 +47,7 @@ public sealed class ConformanceTests
     }
 
     [Fact]
-    public void No_requirement_stands_twice_and_none_has_disappeared()
+    public void No_requirement_is_duplicated_or_missing()
     {
         string[] ids = [.. Requirements.Rows().Select(row => row.Id)];
         Assert.Equal(ids.Length, ids.Distinct().Count());

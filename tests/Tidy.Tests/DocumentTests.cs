@@ -17,11 +17,11 @@ public sealed partial class DocumentTests
 
     [Theory]
     [MemberData(nameof(Required))]
-    public void What_a_user_looks_for_is_there(string file) =>
+    public void The_standard_documents_exist(string file) =>
         Assert.True(Repository.Exists(file) && Repository.Read(file).Length > 200, $"{file} is missing or empty");
 
     [Fact]
-    public void Every_link_of_a_document_leads_somewhere() =>
+    public void Every_link_in_a_document_resolves() =>
         Offences.None(
             from file in Documents()
             let folder = Path.GetDirectoryName(file)!

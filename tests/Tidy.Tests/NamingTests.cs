@@ -10,11 +10,11 @@ public sealed partial class NamingTests
     private static readonly HashSet<string> Empty = ["Helper", "Helpers", "Util", "Utils", "Utility", "Common"];
 
     [Fact]
-    public void No_type_name_ends_in_an_empty_word() =>
+    public void No_type_name_ends_in_a_vague_word() =>
         Offences.None(OwnTypes().Where(type => Empty.Contains(LastWord(type.Name))).Select(type => type.FullName));
 
     [Fact]
-    public void No_file_or_folder_is_called_by_an_empty_word() =>
+    public void No_file_or_folder_has_a_vague_name() =>
         Offences.None(Repository.Code
             .SelectMany(file => file.Split('/'))
             .Select(part => part.Replace(".cs", "", StringComparison.Ordinal))

@@ -56,7 +56,7 @@ public sealed partial class SourceRuleTests
             select $"{file}:{line.index + 1}");
 
     [Fact]
-    public void A_task_that_is_left_names_its_issue()
+    public void Every_unfinished_task_comment_names_its_issue()
     {
         string word = "TO" + "DO";
         Offences.None(
@@ -68,7 +68,7 @@ public sealed partial class SourceRuleTests
     }
 
     [Fact]
-    public void No_file_names_a_place_that_only_its_author_has()
+    public void No_file_contains_a_machine_specific_path()
     {
         string[] places = ["../sha" + "red/", "/wo" + "rk/", "/tmp/w" + "t/", "/ro" + "ot/.", "/ho" + "me/"];
         Offences.None(

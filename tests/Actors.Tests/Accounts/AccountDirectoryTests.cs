@@ -46,7 +46,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_name_that_has_a_plus_itself_goes_before_the_tag()
+    public async Task A_name_containing_a_plus_takes_precedence_over_a_tag()
     {
         var tagged = _store.Put("alice+news", Domain);
         await LeadsToAsync("alice+news", Domain, tagged);
@@ -58,7 +58,7 @@ public sealed class AccountDirectoryTests : IDisposable
     [InlineData("alice", "elsewhere.test", typeof(RecipientVerdict.NotLocal))]
     [InlineData("alice", "[127.0.0.1]", typeof(RecipientVerdict.NotLocal))]
     [InlineData("alice", null, typeof(RecipientVerdict.Unknown))]
-    public async Task Others_are_unknown_or_not_local(string localPart, string? domain, Type verdict) =>
+    public async Task Unmatched_addresses_are_unknown_or_not_local(string localPart, string? domain, Type verdict) =>
         Assert.IsType(verdict, await ResolveAsync(localPart, domain));
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_catch_all_gets_what_no_user_alias_or_tag_has()
+    public async Task A_catch_all_gets_mail_that_matches_no_user_alias_or_tag()
     {
         _store.Alias("*", Domain, "alice@example.test");
         _store.Alias("info", Domain, "bob@example.test");
@@ -141,7 +141,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task An_alias_goes_before_the_user_of_its_name_and_may_include_him()
+    public async Task An_alias_takes_precedence_over_the_user_of_its_name_and_may_include_that_user()
     {
         _store.Alias("alice", Domain, "alice@example.test", "bob@example.test");
         await LeadsToAsync("alice", Domain, _alice, _bob);
@@ -194,7 +194,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task An_answer_is_remembered_and_the_absence_of_a_name_too()
+    public async Task Positive_and_negative_lookups_are_cached()
     {
         await ResolveAsync("alice");
         await ResolveAsync("nobody");
@@ -214,7 +214,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_change_drops_what_was_remembered_of_its_domain()
+    public async Task A_change_invalidates_the_cache_of_its_domain()
     {
         Assert.IsType<RecipientVerdict.Unknown>(await ResolveAsync("carol"));
         var carol = _store.Put("carol", Domain);
@@ -228,7 +228,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task An_answer_from_before_a_change_is_not_remembered_after_it()
+    public async Task A_lookup_that_began_before_a_change_is_not_cached()
     {
         await ResolveAsync("bob");
         _store.Gate = new TaskCompletionSource();
@@ -241,7 +241,7 @@ public sealed class AccountDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_remembered_is_bounded_and_what_is_used_stays()
+    public async Task The_cache_is_bounded_and_keeps_entries_in_use()
     {
         using var small = new AccountDirectory(
             _store, new AccountOptions { NameCacheEntries = 20 }, _scheduler.Time, new AccountMetrics(_meters));

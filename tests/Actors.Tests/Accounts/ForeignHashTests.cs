@@ -16,7 +16,7 @@ public sealed class ForeignHashTests
 
     [Theory]
     [MemberData(nameof(OfDovecot))]
-    public void What_Dovecot_wrote_knows_its_password_and_no_other(string scheme, string text)
+    public void A_Dovecot_hash_verifies_only_its_own_password(string scheme, string text)
     {
         var hash = Hash(text);
 
@@ -29,10 +29,11 @@ public sealed class ForeignHashTests
 
     [Theory]
     [MemberData(nameof(Published))]
-    public void Published_vectors_are_right(string text, string password) => Assert.True(Hash(text).Matches(password));
+    public void Published_test_vectors_verify(string text, string password) =>
+        Assert.True(Hash(text).Matches(password));
 
     [Fact]
-    public void Keys_of_Dovecot_are_the_keys_that_are_kept()
+    public void Dovecot_SCRAM_credentials_match_the_stored_format()
     {
         const string Text =
             "{SCRAM-SHA-256}4096,ZgL5+37qOyYXcYAN3CLZsw==,KNuEUCWycLnmvQs42cgHuRZcR+tSfJfa5Ev3pRaQUEw=,"
@@ -48,7 +49,7 @@ public sealed class ForeignHashTests
     [InlineData("{PLAIN}Grüße, Wörld", Word)]
     [InlineData("{clear}{SSHA}x", "{SSHA}x")]
     [InlineData("{PLAIN.HEX}616263", "abc")]
-    public void A_password_in_clear_is_itself(string text, string password) =>
+    public void A_plaintext_password_is_imported_unchanged(string text, string password) =>
         Assert.Equal(password, Assert.IsType<ForeignPassword.Clear>(ForeignPassword.Parse(text, out _)).Password);
 
     [Theory]
@@ -65,7 +66,7 @@ public sealed class ForeignHashTests
     [InlineData("$argon2id$v=19$m=4194304,t=3,p=1$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8", "more than 256 MiB")]
     [InlineData("{PLAIN}", "the value after {PLAIN}")]
     [InlineData("", "the hash has no {SCHEME} prefix")]
-    public void What_cannot_be_taken_is_named(string text, string reason)
+    public void An_unsupported_hash_is_refused_with_the_reason(string text, string reason)
     {
         Assert.Null(ForeignPassword.Parse(text, out var fault));
         Assert.Contains(reason, fault, StringComparison.Ordinal);

@@ -33,7 +33,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public async Task The_right_password_is_accepted_and_derived_once()
+    public async Task The_right_password_is_accepted_and_hashed_once()
     {
         var accepted = Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync(Alice, "secret"));
         Assert.Equal(Alice, accepted.Identity.Address);
@@ -51,7 +51,7 @@ public sealed class PasswordVerifierTests : IDisposable
     [InlineData(Alice, "")]
     [InlineData("nobody@example.test", "secret")]
     [InlineData("alice@elsewhere.test", "secret")]
-    public async Task Refusals_look_alike_and_are_never_remembered(string user, string password)
+    public async Task Refusals_look_alike_and_are_never_cached(string user, string password)
     {
         await CheckAsync(Alice, "secret");
         for (var i = 2; i <= 3; i++)
@@ -81,7 +81,7 @@ public sealed class PasswordVerifierTests : IDisposable
     [InlineData("alice@corp.example", true)]
     [InlineData(@"example.test\alice", false)]
     [InlineData(@"CORP\bob", false)]
-    public async Task A_user_may_be_named_as_Windows_does(string user, bool isFound)
+    public async Task A_login_name_in_Windows_form_is_accepted(string user, bool isFound)
     {
         var options = new AccountOptions
         {
@@ -99,7 +99,7 @@ public sealed class PasswordVerifierTests : IDisposable
 
     /// <summary>SCRAM credentials from version 0.3.0 and earlier cover only the password as typed.</summary>
     [Fact]
-    public async Task The_first_login_completes_keys_that_lack_the_normal_form()
+    public async Task The_first_login_adds_missing_credentials_for_the_normalized_password()
     {
         var whole = PasswordHasher.Hash("m³", 4096);
         _store.Put("alice", Domain, whole with { ServerKey = whole.ServerKey[..ScramSha256.KeyOctets] });
@@ -116,7 +116,7 @@ public sealed class PasswordVerifierTests : IDisposable
     [Theory]
     [InlineData("{SHA256}K7gNU3sdo+OL0wNhqoVWhr3g6s1xYv72ol/pe/Unols=")]
     [InlineData("$argon2id$v=19$m=64,t=2,p=1$xtEEHAeesOBXpEQgvrltoQ$d8XKbljVhCmQemQY0y08rH+0t0AQnKRrqPqE/wEldUc")]
-    public async Task The_first_login_makes_keys_of_a_password_from_another_server(string hash)
+    public async Task The_first_login_converts_an_imported_hash_to_SCRAM_credentials(string hash)
     {
         _store.Put("alice", Domain);
         _store.Change(Alice, account => account with { ForeignHash = hash });
@@ -132,7 +132,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public async Task Each_app_password_is_accepted_as_itself_and_remembered_beside_the_others()
+    public async Task Each_app_password_is_identified_and_cached_separately()
     {
         AppPassword[] devices =
         [
@@ -174,7 +174,8 @@ public sealed class PasswordVerifierTests : IDisposable
     [InlineData(Alice, true)]
     [InlineData("Alice@Example.TEST", true)]
     [InlineData("bob@example.test", false)]
-    public async Task Nobody_acts_for_another(string authorizationIdentity, bool isAccepted)
+    public async Task An_authorization_identity_of_another_user_is_refused(
+        string authorizationIdentity, bool isAccepted)
     {
         _store.Put("bob", Domain, OtherKeys);
         await CheckAsync(Alice, "secret");
@@ -184,7 +185,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public async Task Keys_of_a_user_come_with_the_identity_and_those_of_a_suspended_one_without()
+    public async Task SCRAM_credentials_include_the_identity_unless_the_user_is_suspended()
     {
         var real = await FindKeysAsync(Alice);
         Assert.Equal((Keys, Alice), (real.Value, real.Identity?.Address));
@@ -237,7 +238,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public async Task When_the_directory_is_away_nobody_is_refused()
+    public async Task An_unavailable_directory_is_a_temporary_failure()
     {
         _store.IsAway = true;
         Assert.IsType<SaslAnswer.Unavailable>(await CheckAsync(Alice, "secret"));
@@ -248,7 +249,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public async Task More_derivations_than_may_wait_are_a_temporary_failure()
+    public async Task A_full_hashing_queue_is_a_temporary_failure()
     {
         using var verifier = new PasswordVerifier(
             _directory,
@@ -266,7 +267,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
-    public void Many_are_hashed_each_with_its_own_salt()
+    public void Bulk_hashing_gives_each_password_its_own_salt()
     {
         var progress = 0;
         var hashed = PasswordHasher.HashAll(

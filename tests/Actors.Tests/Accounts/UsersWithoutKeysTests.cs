@@ -14,7 +14,7 @@ public sealed class UsersWithoutKeysTests
     private readonly Waiting _store = new();
 
     [Fact]
-    public async Task Only_bindings_that_they_may_use_are_concerned()
+    public async Task Users_without_credentials_affect_only_the_listeners_that_they_may_use()
     {
         _store.Names = ["Ann@Example.test"];
         using var users = new UsersWithoutKeys(_store, _directory);
@@ -28,7 +28,7 @@ public sealed class UsersWithoutKeysTests
     }
 
     [Fact]
-    public void A_change_is_asked_for_once_and_one_that_comes_meanwhile_once_more()
+    public void A_change_causes_one_reload_and_a_change_during_it_causes_another()
     {
         using var users = new UsersWithoutKeys(_store, _directory);
         var first = _store.Gate = new TaskCompletionSource();
@@ -46,7 +46,7 @@ public sealed class UsersWithoutKeysTests
     }
 
     [Fact]
-    public void What_is_known_stays_while_the_store_is_away()
+    public void The_cached_list_is_kept_while_the_store_is_unavailable()
     {
         _store.Names = ["ann@example.test"];
         using var users = new UsersWithoutKeys(_store, _directory);

@@ -8,7 +8,7 @@ public sealed class WorkLaneTests
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Work_beyond_the_queue_is_turned_away_and_the_rest_is_done()
+    public async Task Work_above_the_queue_limit_is_rejected_and_the_rest_completes()
     {
         using var lane = new WorkLane("test", threads: 1, queueMax: 2);
         using var gate = new ManualResetEventSlim();
@@ -32,7 +32,7 @@ public sealed class WorkLaneTests
     }
 
     [Fact]
-    public async Task A_failure_is_the_askers_and_the_thread_goes_on()
+    public async Task An_exception_reaches_the_caller_and_the_thread_continues()
     {
         using var lane = new WorkLane("test", threads: 1, queueMax: 2);
 
@@ -41,7 +41,7 @@ public sealed class WorkLaneTests
     }
 
     [Fact]
-    public async Task Who_waits_when_the_lane_ends_is_cancelled_and_what_runs_is_done()
+    public async Task Disposal_cancels_queued_work_and_finishes_running_work()
     {
         var lane = new WorkLane("test", threads: 1, queueMax: 2);
         using var gate = new ManualResetEventSlim();

@@ -16,7 +16,7 @@ public sealed class ClusterDeliveryTests
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
 
     [Fact]
-    public void With_every_home_here_a_message_does_not_touch_spool_or_links()
+    public void A_message_for_locally_owned_mailboxes_uses_neither_spool_nor_links()
     {
         var run = new MailClusterRun();
         run.Own(Bob, run.One);
@@ -30,7 +30,7 @@ public sealed class ClusterDeliveryTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-18")]
-    public void A_message_for_a_mailbox_elsewhere_is_there_when_the_250_comes_which_is_soon()
+    public void A_message_for_another_node_is_delivered_before_a_prompt_250()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -45,7 +45,7 @@ public sealed class ClusterDeliveryTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-18")]
-    public void So_it_is_through_the_spool()
+    public void A_spooled_message_for_another_node_is_delivered_before_the_250()
     {
         var run = new MailClusterRun(isForwarding: false);
         run.Scheduler.Run(async () =>
@@ -60,7 +60,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_message_of_which_all_mailboxes_have_one_other_home_is_committed_once_and_there()
+    public void A_message_whose_mailboxes_share_one_remote_owner_is_committed_once_by_that_owner()
     {
         var run = new MailClusterRun();
         run.Own(Bob, run.One);
@@ -77,7 +77,7 @@ public sealed class ClusterDeliveryTests
     [Theory]
     [InlineData(1500)]
     [InlineData(5000)]
-    public void An_answer_that_stays_away_makes_neither_a_second_copy_nor_a_451(int latency)
+    public void A_lost_reply_causes_neither_a_duplicate_nor_a_451(int latency)
     {
         // At 1.5 s, the owner commits before or after the acceptor gives up. At 5 s, the spool commits first.
         var run = new MailClusterRun();
@@ -94,7 +94,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void While_the_store_is_away_nothing_is_said_of_a_message_whose_home_may_yet_write_it()
+    public void A_store_outage_delays_the_reply_while_the_owner_may_still_commit()
     {
         var run = new MailClusterRun();
         run.Network.Latency = TimeSpan.FromSeconds(5);
@@ -118,7 +118,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_that_is_killed_with_a_message_that_was_sent_to_it_neither_loses_nor_doubles_it()
+    public void Killing_the_owner_neither_loses_nor_duplicates_a_forwarded_message()
     {
         var ends = new List<(int Rows, bool IsSpooled)>();
         foreach (var (wait, durable) in new[] { (0, 0), (2, 0), (2, 1), (4, 0), (4, 1), (30, 0) })
@@ -147,7 +147,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void Of_those_who_were_removed_meanwhile_the_home_tells_and_of_slow_ones_too()
+    public void The_owner_reports_removed_and_slow_recipients()
     {
         var run = new MailClusterRun();
         run.Own(Bob, run.One);
@@ -172,7 +172,7 @@ public sealed class ClusterDeliveryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void What_is_known_of_its_octets_comes_with_it_on_either_way(bool isForwarding)
+    public void Message_traits_survive_forwarding_and_spooling(bool isForwarding)
     {
         var run = new MailClusterRun(isForwarding: isForwarding);
         run.Scheduler.Run(async () =>
@@ -208,7 +208,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void Recipients_of_several_homes_get_one_copy_each()
+    public void Recipients_on_several_nodes_get_one_copy_each()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -223,7 +223,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_that_cannot_be_told_is_not_waited_for_and_finds_the_row_by_its_sweep()
+    public void An_unreachable_owner_is_not_awaited_and_finds_the_row_by_its_sweep()
     {
         var run = new MailClusterRun();
         run.Network.Partition(run.One.Self.Id, run.Two.Self.Id);
@@ -260,7 +260,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_that_delivered_before_it_was_told_who_waits_tells_it()
+    public void An_owner_that_delivered_before_the_notification_still_reports_the_delivery()
     {
         var run = new MailClusterRun(isForwarding: false);
         run.Network.Latency = TimeSpan.FromSeconds(8);
@@ -275,7 +275,7 @@ public sealed class ClusterDeliveryTests
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-18")]
-    public void A_home_that_was_told_before_it_had_the_mailbox_tells_who_waits()
+    public void An_owner_notified_before_it_acquired_the_mailbox_reports_the_delivery()
     {
         var run = new MailClusterRun(isForwarding: false);
         var shard = ShardId.Of(Alice);
@@ -297,7 +297,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_that_is_killed_between_the_commit_and_its_delivery_is_replaced_and_nothing_is_lost_or_doubled()
+    public void Killing_the_owner_between_commit_and_delivery_loses_and_duplicates_nothing()
     {
         for (var durable = 0; durable < 2; durable++)
         {
@@ -347,7 +347,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_that_does_not_know_yet_that_it_is_no_more_writes_nothing()
+    public void An_owner_that_is_unaware_of_its_replacement_writes_nothing()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -368,7 +368,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_home_without_a_good_lease_shows_nothing()
+    public void An_owner_without_a_valid_lease_serves_no_reads()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -390,7 +390,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_node_without_a_lease_accepts_when_the_commit_says_so_and_else_451()
+    public void A_node_without_a_lease_answers_451_unless_the_commit_succeeds()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -408,7 +408,7 @@ public sealed class ClusterDeliveryTests
     }
 
     [Fact]
-    public void A_delivery_that_holds_a_mailbox_for_another_does_not_hold_up_its_move()
+    public void A_delivery_waiting_for_a_second_mailbox_does_not_block_a_shard_move()
     {
         var run = new MailClusterRun();
         run.Own(Bob, run.One);

@@ -30,7 +30,7 @@ public sealed class ClusterMailHistoryTests
     }
 
     [Fact]
-    public void Moves_and_kills_lose_and_double_nothing_that_was_acknowledged()
+    public void Moves_and_kills_neither_lose_nor_duplicate_acknowledged_mail()
     {
         for (var seed = 1; seed <= Seeds; seed++)
         {
@@ -39,7 +39,7 @@ public sealed class ClusterMailHistoryTests
     }
 
     [Fact]
-    public void One_seed_is_one_run()
+    public void The_same_seed_gives_the_same_run()
     {
         Assert.Equal(Trace(4711), Trace(4711));
         Assert.NotEqual(Trace(4711), Trace(4712));

@@ -44,7 +44,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void A_remote_ask_is_answered_by_its_home()
+    public void A_remote_ask_is_answered_by_the_owning_node()
     {
         AtTwo(1);
         Assert.Equal(1, Ask());
@@ -53,7 +53,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void Answers_go_to_who_asked_whatever_their_order()
+    public void Replies_reach_their_requesters_in_any_order()
     {
         AtTwo(1);
         _scheduler.Run(async () =>
@@ -69,7 +69,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void A_request_that_reaches_the_wrong_node_is_repeated_in_pauses()
+    public void A_request_that_reaches_the_wrong_node_is_retried_with_backoff()
     {
         _one.Homes.There(Alice, _two.Homes.Self, 1);
         _two.Homes.There(Alice, _three.Homes.Self, 1);
@@ -87,7 +87,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void An_ask_waits_while_its_shard_moves_and_goes_to_the_new_home()
+    public void An_ask_waits_while_its_shard_moves_and_goes_to_the_new_owner()
     {
         _one.Homes.Moving(Alice, 1);
         _scheduler.Run(async () =>
@@ -104,7 +104,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void A_wait_ends_with_its_deadline()
+    public void A_waiting_ask_times_out_at_its_deadline()
     {
         _one.Homes.Moving(Alice, 1);
         Assert.Equal(AskFailure.DeadlinePassed, WhyNot());
@@ -140,7 +140,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void No_more_asks_wait_than_may()
+    public void The_number_of_waiting_asks_is_bounded()
     {
         var node = Node(9, new RelayOptions { WaitsMax = 3 });
         node.Homes.There(Alice, _two.Homes.Self, 1);
@@ -155,14 +155,14 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void Nobody_waits_where_the_node_cannot_tell()
+    public void An_ask_fails_after_one_second_when_the_owner_cannot_be_determined()
     {
         Assert.Equal(AskFailure.NotHere, WhyNot());
         Assert.Equal(TimeSpan.FromSeconds(1), _scheduler.Time.Now);
     }
 
     [Fact]
-    public void An_ask_whose_link_is_lost_fails_at_once_when_asking_again_could_do_harm()
+    public void A_non_idempotent_ask_fails_immediately_when_its_link_is_lost()
     {
         AtTwo(1);
         _two.AnswerTime = TimeSpan.FromSeconds(5);
@@ -179,7 +179,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void An_answer_that_comes_over_the_next_link_is_nobody_elses()
+    public void A_late_reply_on_a_new_link_is_not_matched_to_another_ask()
     {
         AtTwo(1);
         _two.AnswerTime = TimeSpan.FromSeconds(2);
@@ -195,7 +195,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void One_that_does_no_harm_twice_is_asked_again_at_the_new_home()
+    public void An_idempotent_ask_is_retried_at_the_new_owner()
     {
         AtTwo(1);
         _two.AnswerTime = TimeSpan.FromSeconds(5);
@@ -214,7 +214,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void A_home_that_cannot_be_reached_is_asked_as_soon_as_it_can()
+    public void An_ask_is_sent_as_soon_as_its_owner_is_reachable_again()
     {
         AtTwo(1);
         _network.Partition(_one.Homes.Self.Id, _two.Homes.Self.Id);
@@ -230,7 +230,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void No_more_asks_wait_for_a_node_than_may()
+    public void The_number_of_asks_waiting_for_one_node_is_bounded()
     {
         var node = Node(9, new RelayOptions { RequestsMax = 2 });
         node.Homes.There(Alice, _two.Homes.Self, 1);
@@ -250,7 +250,7 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
-    public void What_a_node_does_not_understand_is_answered_as_that()
+    public void An_unknown_request_is_answered_as_not_understood()
     {
         AtTwo(1);
         var unknown = Body.Parser.ParseFrom(Convert.FromHexString("A238020801"));

@@ -15,7 +15,7 @@ namespace MailCluster.Actors.Tests.Cluster;
 public sealed class FolderWatchTests
 {
     [Fact]
-    public void Mail_that_came_while_the_link_was_down_is_told_when_it_is_up_again()
+    public void Mail_delivered_during_a_link_outage_is_announced_after_reconnection()
     {
         var run = new MailClusterRun();
         run.Network.Reconnect = TimeSpan.FromSeconds(1);

@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Tests.Cluster;
 public sealed class ForwardedImportTests
 {
     [Fact]
-    public void They_keep_their_order_ids_dates_and_flags()
+    public void Forwarded_imports_keep_their_order_ids_dates_and_flags()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -33,7 +33,7 @@ public sealed class ForwardedImportTests
     }
 
     [Fact]
-    public void A_key_or_a_unique_id_that_came_before_is_not_taken_twice()
+    public void A_repeated_key_or_unique_id_is_not_imported_twice()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -50,7 +50,7 @@ public sealed class ForwardedImportTests
     }
 
     [Fact]
-    public void Once_the_mailbox_has_moved_nothing_more_goes_to_the_home_of_before()
+    public void After_a_mailbox_moves_nothing_is_sent_to_its_previous_owner()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
@@ -74,7 +74,7 @@ public sealed class ForwardedImportTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Whatever_a_broken_link_or_a_commit_that_fails_leaves_open_is_settled_by_sending_it_again(ulong seed)
+    public void Resending_completes_an_import_after_a_broken_link_or_failed_commit(ulong seed)
     {
         var run = new MailClusterRun(seed);
         run.Scheduler.Run(async () =>
@@ -117,7 +117,7 @@ public sealed class ForwardedImportTests
     }
 
     [Fact]
-    public void While_the_home_cannot_be_reached_nothing_is_taken_and_nothing_waits()
+    public void An_import_fails_immediately_while_the_owner_is_unreachable()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>

@@ -11,7 +11,7 @@ public sealed class MembershipChaosTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 60)];
 
     [Theory, MemberData(nameof(Seeds))]
-    public void Whatever_happens_no_shard_has_two_homes_and_in_the_end_each_has_one(int seed)
+    public void Under_random_faults_no_shard_has_two_owners_and_each_ends_with_one(int seed)
     {
         using var run = new MembershipRun(seed, shards: 24);
         Play(run, seed);
@@ -19,7 +19,7 @@ public sealed class MembershipChaosTests
     }
 
     [Theory, InlineData(3), InlineData(1234), InlineData(99)]
-    public void One_seed_is_one_run(int seed)
+    public void The_same_seed_gives_the_same_run(int seed)
     {
         ulong Trace()
         {

@@ -93,7 +93,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void A_node_that_stood_still_for_longer_than_its_lease_joins_again_as_another(int seed)
+    public void A_node_paused_beyond_its_lease_rejoins_as_a_new_incarnation(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(3);
@@ -121,7 +121,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void A_short_stand_moves_nothing(int seed)
+    public void A_short_pause_moves_no_shards(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(3);
@@ -136,7 +136,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void When_the_database_is_away_nobody_serves_and_then_all_serve_on_under_the_same_epochs(int seed)
+    public void A_database_outage_suspends_all_nodes_and_they_resume_with_the_same_epochs(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(3);
@@ -173,7 +173,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void Of_two_that_see_a_node_dead_at_once_one_claims(int seed)
+    public void Only_one_of_two_nodes_claims_the_shards_of_a_dead_node(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(4);
@@ -189,7 +189,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void Shards_of_one_node_that_lies_down_are_claimed_by_the_next_when_the_first_cannot()
+    public void The_next_node_claims_a_dead_nodes_shards_if_the_first_cannot()
     {
         using var run = new MembershipRun(7);
         run.StartAll(3);
@@ -234,7 +234,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_second_node_with_the_name_of_a_living_one_is_refused_with_what_to_do()
+    public void A_second_node_with_the_name_of_a_live_one_is_refused_with_advice()
     {
         using var run = new MembershipRun(3);
         run.StartAll(2);
@@ -246,7 +246,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_drain_asked_for_by_another_node_is_told_once_and_begins()
+    public void A_drain_requested_by_another_node_is_signalled_once_and_starts()
     {
         using var run = new MembershipRun(5);
         run.StartAll(3);
@@ -261,7 +261,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void The_last_node_drains_at_once_and_the_next_one_takes_what_it_left()
+    public void The_last_node_drains_immediately_and_the_next_node_takes_its_shards()
     {
         using var run = new MembershipRun(9);
         run.StartAll(1);
@@ -274,7 +274,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_drain_that_takes_too_long_ends_when_its_caller_says_so()
+    public void A_slow_drain_can_be_cancelled()
     {
         using var run = new MembershipRun(13);
         run.StartAll(2);
@@ -284,7 +284,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void A_hand_over_that_happens_after_its_caller_gave_up_gives_no_shard_two_homes(int seed)
+    public void A_handover_after_cancellation_gives_no_shard_two_owners(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(2);
@@ -299,7 +299,7 @@ public sealed class MembershipTests
     }
 
     [Theory, MemberData(nameof(Seeds))]
-    public void A_database_that_was_set_back_is_taken_at_its_word(int seed)
+    public void Nodes_adopt_the_state_of_a_rolled_back_database(int seed)
     {
         using var run = new MembershipRun(seed);
         run.StartAll(3);

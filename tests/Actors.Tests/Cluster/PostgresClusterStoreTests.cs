@@ -56,7 +56,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_row_has_what_the_node_says_of_itself_and_its_state_goes_forward_only()
+    public async Task A_node_row_stores_its_details_and_its_state_only_advances()
     {
         var store = Connect();
         var answer = await store.JoinAsync(new("Mail1.Example", "10.0.0.1:7000", "1.2.3", 4), s_lease, s_none);
@@ -90,7 +90,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_that_join_under_one_name_at_once_one_gets_it()
+    public async Task Only_one_concurrent_join_under_the_same_name_succeeds()
     {
         var joins = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => Connect()).Select(
             store => store.JoinAsync(new("a", "a:7000", "1", 3), s_lease, s_none)));
@@ -108,7 +108,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_group_is_taken_whole_by_one_and_free_again_when_it_is_given_back()
+    public async Task A_shard_group_is_acquired_whole_by_one_node_and_freed_on_release()
     {
         var store = Connect();
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -138,7 +138,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_that_are_the_first_one_founds_the_cluster()
+    public async Task Only_one_of_several_concurrent_first_nodes_founds_the_cluster()
     {
         var store = Connect();
         var nodes = new List<NodePeer>();
@@ -157,7 +157,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whom_a_node_does_not_reach_stands_in_its_row_until_it_joins_anew()
+    public async Task Unreachable_peers_stay_in_a_nodes_row_until_it_rejoins()
     {
         var store = Connect();
         var node = await JoinAsync(store, "a");
@@ -169,7 +169,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Beside_nodes_of_the_version_before_nothing_is_migrated_and_later_they_cannot_come_back()
+    public async Task Old_version_nodes_block_the_migration_and_cannot_rejoin_after_it()
     {
         // Recreate the previous version's schema, with one node running.
         await _engine.ExecuteAsync(OldSpool.UndoPostgresIndex + OldSpool.Undo);
@@ -204,7 +204,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Shards_without_an_owner_get_one_and_those_that_have_one_are_left()
+    public async Task Only_unowned_shards_are_assigned()
     {
         var store = Connect();
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -239,7 +239,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_claim_is_refused_while_the_lease_is_alive_and_renewed_leases_are()
+    public async Task A_claim_is_refused_while_the_lease_is_valid_or_renewed()
     {
         var store = Connect();
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -254,7 +254,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_claim_ends_the_dead_ones_backends_sets_it_down_and_frees_all_it_has_with_a_higher_epoch()
+    public async Task A_claim_terminates_the_dead_nodes_backends_and_frees_its_shards_with_a_higher_epoch()
     {
         var store = Connect();
         var (a, b, c) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"), await JoinAsync(store, "c"));
@@ -293,7 +293,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_claimers_at_once_one_wins()
+    public async Task Only_one_concurrent_claim_succeeds()
     {
         var store = Connect();
         var dead = await JoinAsync(store, "dead");
@@ -315,7 +315,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stopped_process_with_an_open_transaction_is_ended_and_writes_nothing_when_it_goes_on()
+    public async Task A_paused_process_loses_its_open_transaction_and_writes_nothing_on_resume()
     {
         var store = Connect();
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -336,7 +336,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_claim_waits_for_the_dead_ones_commit_that_it_cannot_end()
+    public async Task A_claim_waits_for_a_commit_that_it_cannot_terminate()
     {
         var store = Connect();
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -352,7 +352,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_claim_that_would_wait_for_ever_gives_up_and_says_that_the_store_is_unavailable()
+    public async Task A_blocked_claim_times_out_as_store_unavailable()
     {
         var store = Connect(TimeSpan.FromSeconds(1));
         var (a, b) = (await JoinAsync(store, "a"), await JoinAsync(store, "b"));
@@ -396,7 +396,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_drain_is_asked_for_by_name_of_who_is_alive()
+    public async Task A_drain_can_be_requested_only_for_a_live_node()
     {
         var store = Connect();
         var a = await JoinAsync(store, "a");
@@ -410,7 +410,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Changes_are_told_again_after_the_listening_connection_was_broken()
+    public async Task Change_notifications_resume_after_the_listening_connection_breaks()
     {
         var store = Connect();
         var changes = 0;

@@ -70,7 +70,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void An_opening_that_begins_after_a_delivery_shows_it_though_another_is_under_way()
+    public void An_open_after_a_delivery_sees_it_despite_an_earlier_open_in_progress()
     {
         var run = WithLarge();
         run.Scheduler.Run(async () =>
@@ -85,7 +85,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void A_home_that_dies_in_the_middle_of_a_stream_is_followed_by_the_next_one()
+    public void The_new_owner_serves_a_snapshot_when_the_old_one_dies_mid_stream()
     {
         var run = WithLarge();
         run.Scheduler.Run(async () =>
@@ -154,7 +154,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void A_home_that_sends_enough_streams_already_is_asked_again()
+    public void A_request_is_retried_when_the_owner_is_at_its_stream_limit()
     {
         var run = WithLarge(new MaildropLinkOptions { StreamsMax = 1 });
         var other = new MailboxId(10);
@@ -169,7 +169,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void A_stream_that_nobody_reads_any_more_is_given_up()
+    public void An_abandoned_stream_is_closed()
     {
         var run = WithLarge();
         run.Scheduler.Run(async () =>
@@ -188,7 +188,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
-    public void Foreign_unique_ids_come_along()
+    public void A_remote_snapshot_includes_imported_unique_ids()
     {
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>

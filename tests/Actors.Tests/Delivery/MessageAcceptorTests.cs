@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Tests.Delivery;
 public sealed class MessageAcceptorTests
 {
     [Fact]
-    public void A_message_for_several_mailboxes_is_one_unit_with_one_body()
+    public void A_message_for_several_mailboxes_is_one_write_batch_with_one_body()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -40,7 +40,7 @@ public sealed class MessageAcceptorTests
     }
 
     [Fact]
-    public void A_full_lane_is_a_temporary_failure_for_all_recipients()
+    public void A_full_commit_queue_is_a_temporary_failure_for_all_recipients()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -89,7 +89,7 @@ public sealed class MessageAcceptorTests
     }
 
     [Fact]
-    public void A_mailbox_that_breaks_in_its_turn_costs_a_retry_and_not_the_message()
+    public void A_mailbox_actor_failure_causes_a_retry_and_loses_no_message()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -119,7 +119,7 @@ public sealed class MessageAcceptorTests
     }
 
     [Fact]
-    public void A_store_that_is_full_says_so()
+    public void A_full_store_is_reported_as_out_of_space()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -161,7 +161,7 @@ public sealed class MessageAcceptorTests
     }
 
     [Fact]
-    public void A_mailbox_that_loads_again_while_it_holds_a_delivery_gives_that_up_first()
+    public void A_reloading_mailbox_first_releases_its_pending_delivery()
     {
         for (var seed = 1ul; seed <= 300; seed++)
         {

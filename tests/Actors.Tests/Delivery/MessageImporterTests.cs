@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Tests.Delivery;
 public sealed class MessageImporterTests
 {
     [Fact]
-    public void A_message_of_a_source_comes_once_however_often_it_is_sent()
+    public void A_source_message_is_imported_once_however_often_it_is_sent()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -26,7 +26,7 @@ public sealed class MessageImporterTests
     }
 
     [Fact]
-    public void After_a_commit_that_failed_it_can_be_sent_again()
+    public void A_message_can_be_resent_after_a_failed_commit()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -56,7 +56,7 @@ public sealed class MessageImporterTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0008")]
-    public void A_decimal_id_that_a_message_of_ours_has_or_may_have_had_is_refused()
+    public void A_decimal_id_that_could_collide_with_a_local_id_is_refused()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>

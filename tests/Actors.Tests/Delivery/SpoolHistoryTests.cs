@@ -21,7 +21,7 @@ public sealed class SpoolHistoryTests
     private static readonly MailboxId[] Mailboxes = [Alice, Bob, Carol];
 
     [Fact]
-    public void Whatever_happens_an_acknowledged_message_is_in_each_of_its_mailboxes_exactly_once()
+    public void Under_random_faults_an_acknowledged_message_reaches_each_mailbox_exactly_once()
     {
         var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
         var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));

@@ -15,7 +15,7 @@ public sealed class SpoolTests
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
 
     [Fact]
-    public void A_mailbox_that_is_well_never_touches_the_spool()
+    public void Delivery_to_a_healthy_mailbox_bypasses_the_spool()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -48,7 +48,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void The_250_comes_at_exactly_the_delay_when_the_mailbox_does_not()
+    public void The_250_is_sent_at_the_maximum_delay_if_the_mailbox_does_not_respond()
     {
         using var run = new MailboxRun();
         run.Store.Unreadable.Add(Alice);
@@ -68,7 +68,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void With_a_delay_of_nothing_the_250_comes_with_the_commit()
+    public void With_zero_delay_the_250_follows_the_commit()
     {
         using var run = new MailboxRun();
         run.Store.SlowLoads[Alice] = TimeSpan.FromMinutes(1);
@@ -81,7 +81,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_session_without_time_is_answered_at_once_and_with_nothing_but_250()
+    public void A_session_with_no_time_left_gets_250_immediately()
     {
         using var run = new MailboxRun();
         using var hurry = new CancellationTokenSource();
@@ -127,7 +127,7 @@ public sealed class SpoolTests
     [Theory]
     [InlineData(CommitOutcome.StoreFailed, AcceptVerdict.Unavailable)]
     [InlineData(CommitOutcome.OutOfSpace, AcceptVerdict.OutOfResources)]
-    public void A_store_that_fails_at_the_commit_of_the_spool_is_a_refusal_and_nothing_is_kept(
+    public void A_failed_spool_commit_refuses_the_message_and_stores_nothing(
         CommitOutcome failure, AcceptVerdict expected)
     {
         using var run = new MailboxRun();
@@ -146,7 +146,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_full_lane_at_the_commit_of_the_spool_is_a_refusal()
+    public void A_full_commit_queue_refuses_a_message_for_the_spool()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -159,7 +159,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void Of_two_mailboxes_the_one_that_is_well_does_not_wait_for_the_slow_one()
+    public void A_healthy_mailbox_does_not_wait_for_a_slow_one()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -177,7 +177,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void The_same_mailbox_twice_is_one_row()
+    public void A_duplicate_mailbox_gets_one_spool_row()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -194,7 +194,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_mailbox_whose_actor_throws_gets_its_message_when_it_is_well_again()
+    public void A_mailbox_whose_actor_throws_gets_its_message_after_recovery()
     {
         using var run = new MailboxRun();
         run.Store.Breaking.Add(Alice);
@@ -211,7 +211,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void What_was_spooled_is_delivered_by_the_next_process()
+    public void Spooled_mail_is_delivered_after_a_restart()
     {
         using var run = new MailboxRun();
         run.Store.Unreadable.Add(Alice);
@@ -224,7 +224,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void Attempts_come_at_doubling_intervals_up_to_a_bound_and_are_noted()
+    public void Retries_use_capped_exponential_backoff_and_are_recorded()
     {
         using var run = new MailboxRun();
         run.Store.Unreadable.Add(Alice);
@@ -253,7 +253,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_removed_mailbox_is_given_up_at_once_and_nobody_waits_for_it()
+    public void Delivery_to_a_removed_mailbox_fails_immediately()
     {
         using var run = new MailboxRun();
         run.Store.SlowLoads[Alice] = TimeSpan.FromSeconds(4);
@@ -273,7 +273,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void After_its_lifetime_a_message_is_given_up_and_kept()
+    public void An_expired_message_is_marked_failed_and_kept()
     {
         using var run = new MailboxRun(spoolOptions: new SpoolOptions { Lifetime = TimeSpan.FromHours(2) });
         run.Store.Unreadable.Add(Alice);
@@ -306,7 +306,7 @@ public sealed class SpoolTests
     }
 
     [Fact]
-    public void A_store_that_cannot_be_read_for_a_while_costs_a_while()
+    public void A_temporary_read_failure_only_delays_delivery()
     {
         using var run = new MailboxRun();
         run.Store.SlowLoads[Alice] = TimeSpan.FromSeconds(3);

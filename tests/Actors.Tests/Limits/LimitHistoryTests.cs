@@ -17,7 +17,7 @@ public sealed class LimitHistoryTests
     private const int Seeds = 100;
 
     [Fact]
-    public void Whatever_happens_no_source_exceeds_its_limits_and_no_permit_is_lost()
+    public void Under_random_faults_no_source_exceeds_its_limits_and_no_permit_leaks()
     {
         var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
         var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));

@@ -30,7 +30,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void The_first_failures_cost_nothing_then_each_doubles_the_wait_and_the_cap_refuses()
+    public void Failed_logins_are_first_free_then_delayed_exponentially_then_refused()
     {
         double[] waits = [0, 0, 0, 0, 0, 0, 250, 500, 1000, 2000, 5000];
         for (var failures = 0; failures < waits.Length; failures++)
@@ -43,7 +43,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void A_name_that_is_nobodys_is_judged_as_one_that_is_somebodys()
+    public void Unknown_and_existing_names_are_throttled_alike()
     {
         Succeed(Alice, 1);
         for (var failures = 0; failures < 12; failures++)
@@ -55,7 +55,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void Failures_are_forgotten_one_by_one()
+    public void Failures_expire_one_by_one()
     {
         Times(10, () => Fail(Alice, 1));
         Assert.True(Judge(Alice, 2).IsRefused);
@@ -72,7 +72,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void However_many_fail_at_once_one_is_forgotten_as_soon_as_after_the_cap()
+    public void Failures_above_the_cap_do_not_extend_the_lockout()
     {
         Times(1000, () => Fail(Alice, 1));
         _scheduler.Advance(TimeSpan.FromMinutes(1));
@@ -94,7 +94,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void Strangers_do_not_keep_a_user_out_where_he_logged_in_of_late()
+    public void Failures_elsewhere_do_not_lock_a_user_out_of_a_recently_used_address()
     {
         Succeed(Alice, 1);
         Times(100, () => Fail(Alice, 2));
@@ -107,7 +107,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void Neighbours_behind_one_address_do_not_slow_who_has_logged_in_there()
+    public void Failures_of_others_at_a_shared_address_do_not_delay_a_known_user()
     {
         Succeed(Alice, 1);
         Times(100, () => Fail(Nobody, 1));
@@ -115,7 +115,7 @@ public sealed class LogonLimitTests : IDisposable
     }
 
     [Fact]
-    public void Who_guesses_at_a_known_address_is_capped_there_and_nowhere_else()
+    public void Guessing_from_a_known_address_is_capped_only_at_that_address()
     {
         Succeed(Alice, 1);
         Times(10, () => Fail(Alice, 1));
@@ -132,11 +132,11 @@ public sealed class LogonLimitTests : IDisposable
     [InlineData("alice@example.test", true)]
     [InlineData("alice@other.test", false)]
     [InlineData("alice", false)]
-    public void A_name_is_one_however_it_is_written(string other, bool isSame) =>
+    public void All_spellings_of_a_name_share_one_counter(string other, bool isSame) =>
         Assert.Equal(isSame, LogonName.Of(other) == Alice);
 
     [Fact]
-    public void A_user_holds_so_many_permits_from_whatever_source_and_gets_them_back()
+    public void The_connection_limit_of_a_user_counts_across_sources()
     {
         var (alice, bob) = (new AccountId(1), new AccountId(2));
         Assert.Equal(Admission.Admitted, Admit(alice, 1));

@@ -27,7 +27,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void Granting_and_giving_back_twice_are_as_once()
+    public void Grant_and_release_are_idempotent()
     {
         Assert.Equal(Admission.Admitted, _run.Admit(1, 2));
         Assert.Equal(Admission.Admitted, _run.Admit(1, 2));
@@ -54,7 +54,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void Sources_and_bindings_count_apart()
+    public void Sources_and_listeners_are_counted_separately()
     {
         Assert.Equal(Admission.Admitted, _run.Admit(1, 1));
         Assert.Equal(Admission.Admitted, _run.Admit(2, 1, Other));
@@ -80,7 +80,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void A_home_with_permits_stays_and_one_without_goes()
+    public void A_source_entity_passivates_only_without_permits()
     {
         _run.Admit(1, 1);
         _run.Admit(2, 1, Other);
@@ -97,7 +97,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void A_restarted_home_counts_what_its_node_holds()
+    public void A_restarted_source_entity_recounts_the_permits_of_its_node()
     {
         _run.Admit(1, 3);
         _run.Admit(2, 3);
@@ -113,7 +113,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void A_turn_that_fails_after_the_grant_leaves_no_permit()
+    public void An_actor_failure_after_the_grant_leaks_no_permit()
     {
         _run.Limits.OweTarpit(Source);
         _run.Scheduler.RunUntilIdle();
@@ -125,7 +125,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void An_ask_that_nobody_answers_in_time_is_unreachable_and_its_late_grant_is_given_back()
+    public void A_timed_out_ask_is_unreachable_and_its_late_grant_is_released()
     {
         _run.Hold();
         var before = _run.Scheduler.Time.Now;
@@ -141,7 +141,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void Beyond_the_homes_that_fit_a_new_source_is_unreachable_and_the_known_are_served()
+    public void At_the_entity_limit_new_sources_are_unreachable_and_known_ones_are_served()
     {
         using var run = new LimitsRun(new SourceLimitOptions { HomesMax = 3 });
         for (var i = 1; i <= 3; i++)
@@ -159,7 +159,7 @@ public sealed class PermitTests : IDisposable
     }
 
     [Fact]
-    public void A_limit_below_one_is_a_bug()
+    public void A_limit_below_one_throws()
     {
         Assert.Throws<ArgumentOutOfRangeException>(() => _run.Admit(1, 0));
     }

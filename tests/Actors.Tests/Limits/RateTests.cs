@@ -13,7 +13,7 @@ public sealed class RateTests : IDisposable
     private readonly LimitsRun _run = new();
 
     [Fact]
-    public void As_many_messages_as_the_limit_are_taken_and_the_next_is_exceeded()
+    public void Messages_are_accepted_up_to_the_rate_limit()
     {
         for (var i = 0; i < 600; i++)
         {
@@ -24,7 +24,7 @@ public sealed class RateTests : IDisposable
     }
 
     [Fact]
-    public void The_window_slides_and_what_was_refused_does_not_count()
+    public void The_window_slides_and_refused_messages_do_not_count()
     {
         _run.Scheduler.Advance(TimeSpan.FromSeconds(7.25));
         Assert.Equal(RateVerdict.Taken, _run.Take(BySource, 2));
@@ -42,7 +42,7 @@ public sealed class RateTests : IDisposable
     }
 
     [Fact]
-    public void A_source_a_user_and_all_have_windows_of_their_own()
+    public void Source_user_and_global_rates_have_separate_windows()
     {
         RateKey[] keys =
         [
@@ -63,7 +63,7 @@ public sealed class RateTests : IDisposable
     }
 
     [Fact]
-    public void A_home_stays_as_long_as_its_window_and_no_longer_than_twice_that()
+    public void A_source_entity_lives_between_one_and_two_window_lengths()
     {
         _run.Take(BySource, 1);
         _run.Scheduler.Advance(TimeSpan.FromSeconds(60.9));
@@ -75,7 +75,7 @@ public sealed class RateTests : IDisposable
     }
 
     [Fact]
-    public void The_longest_idle_home_makes_room_unless_its_window_lives()
+    public void The_longest_idle_entity_is_evicted_unless_its_window_is_active()
     {
         using var run = new LimitsRun(new SourceLimitOptions { HomesMax = 2 });
         run.Take(BySource, 5);
@@ -86,7 +86,7 @@ public sealed class RateTests : IDisposable
     }
 
     [Fact]
-    public void A_limit_below_one_is_a_bug()
+    public void A_limit_below_one_throws()
     {
         Assert.Throws<ArgumentOutOfRangeException>(() => _run.Take(BySource, 0));
     }

@@ -51,7 +51,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public void A_refusal_answers_for_its_binding_and_up_to_its_limit_only()
+    public void A_cached_refusal_applies_only_to_its_listener_and_limit()
     {
         _run.Admit(0, 1);
         Assert.Equal(Admission.TooMany, _run.Admit(1, 1));
@@ -63,7 +63,7 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Fact]
-    public void Beyond_the_bound_the_oldest_refusal_costs_an_ask_again()
+    public void A_full_refusal_cache_evicts_its_oldest_entry()
     {
         using var run = new LimitsRun(new SourceLimitOptions { RefusalsMax = 1 });
         run.Admit(1, 1);

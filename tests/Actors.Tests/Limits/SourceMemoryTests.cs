@@ -43,7 +43,7 @@ public sealed class SourceMemoryTests
     }
 
     [Fact]
-    public async Task A_million_debts_take_at_most_64_octets_each_and_no_more_come()
+    public async Task Tarpit_delays_are_capped_at_a_million_and_take_at_most_64_bytes_each()
     {
         // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();

@@ -11,7 +11,7 @@ public sealed class TarpitDebtTests : IDisposable
     private readonly LimitsRun _run = new();
 
     [Fact]
-    public void A_debt_is_paid_once_by_the_next_connection_of_its_source_on_any_binding()
+    public void A_tarpit_delay_applies_once_to_the_next_connection_on_any_listener()
     {
         _run.Limits.OweTarpit(Source);
         _run.Limits.OweTarpit(Source);
@@ -22,7 +22,7 @@ public sealed class TarpitDebtTests : IDisposable
     }
 
     [Fact]
-    public void A_refused_connection_pays_nothing()
+    public void A_refused_connection_does_not_consume_the_delay()
     {
         _run.Admit(1, 1);
         _run.Limits.OweTarpit(Source);
@@ -32,7 +32,7 @@ public sealed class TarpitDebtTests : IDisposable
     }
 
     [Fact]
-    public void A_debt_outlives_its_home_and_expires_after_ten_minutes()
+    public void A_tarpit_delay_outlives_its_entity_and_expires_after_ten_minutes()
     {
         _run.Limits.OweTarpit(Source);
         _run.Limits.OweTarpit(Other);
@@ -45,7 +45,7 @@ public sealed class TarpitDebtTests : IDisposable
     }
 
     [Fact]
-    public void Another_error_begins_the_ten_minutes_anew()
+    public void Another_error_restarts_the_expiry_time()
     {
         _run.Limits.OweTarpit(Source);
         _run.Scheduler.Advance(TimeSpan.FromMinutes(9));
@@ -55,7 +55,7 @@ public sealed class TarpitDebtTests : IDisposable
     }
 
     [Fact]
-    public void Beyond_the_bound_the_oldest_debt_is_forgotten()
+    public void At_the_limit_the_oldest_tarpit_delay_is_dropped()
     {
         using var run = new LimitsRun(new SourceLimitOptions { DebtsMax = 1000 });
         for (ulong i = 0; i <= 1000; i++)

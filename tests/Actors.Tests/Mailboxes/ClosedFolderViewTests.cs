@@ -10,7 +10,7 @@ public sealed class ClosedFolderViewTests
     private static readonly MailboxId Mailbox = new(1);
 
     [Fact]
-    public void A_closed_view_is_given_once_and_the_first_closed_go_when_there_are_too_many_messages()
+    public void A_closed_view_is_reused_once_and_the_oldest_are_evicted_at_the_limit()
     {
         var closed = new ClosedViews(100);
         var views = Enumerable.Range(1, 4).Select(static id => View(id, 30)).ToArray();

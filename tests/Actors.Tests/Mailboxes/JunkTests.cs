@@ -23,7 +23,7 @@ public sealed class JunkTests
     [InlineData(MessageTraits.Junk, null, 7u, 1)]
     [InlineData(MessageTraits.Binary, "\\Junk", 7u, 1)]
     [InlineData(MessageTraits.Junk, "\\Junk", uint.MaxValue, 1)]
-    public void Junk_goes_into_the_folder_for_it_when_there_is_one_that_can_take_it(
+    public void Junk_goes_into_the_junk_folder_if_a_usable_one_exists(
         MessageTraits traits, string? use, uint uidNext, int expected)
     {
         var state = new MailboxState(new MailboxId(1), default, default, new Uid(50), []);
@@ -44,7 +44,7 @@ public sealed class JunkTests
     }
 
     [Fact]
-    public void The_oldest_folder_for_junk_gets_it_and_after_its_end_the_next()
+    public void The_oldest_junk_folder_is_used_and_after_its_deletion_the_next()
     {
         var book = new FolderBook([], [], new FolderId(2), new UidValidity(2));
         Assert.Null(book.Junk);
@@ -61,7 +61,7 @@ public sealed class JunkTests
     }
 
     [Fact]
-    public void Each_mailbox_of_a_delivery_has_junk_where_it_wants_it()
+    public void Each_recipient_gets_junk_in_its_own_junk_folder()
     {
         using var run = new MailboxRun();
         run.Store.AddJunkFolder(Alice);
@@ -83,7 +83,7 @@ public sealed class JunkTests
     }
 
     [Fact]
-    public void Junk_fills_the_mailbox_as_other_messages_do()
+    public void Junk_counts_against_the_quota()
     {
         using var run = new MailboxRun { MessageOctets = 100 };
         run.Store.AddJunkFolder(Alice);
@@ -104,7 +104,7 @@ public sealed class JunkTests
     }
 
     [Fact]
-    public void Junk_finds_its_folder_from_the_spool()
+    public void Spooled_junk_is_delivered_to_the_junk_folder()
     {
         using var run = new MailboxRun();
         run.Store.AddJunkFolder(Alice);
@@ -122,7 +122,7 @@ public sealed class JunkTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Junk_finds_its_folder_at_another_node(bool isForwarding)
+    public void Junk_for_another_node_is_delivered_to_the_junk_folder(bool isForwarding)
     {
         var run = new MailClusterRun(isForwarding: isForwarding);
         run.Database.AddJunkFolder(Alice);

@@ -31,7 +31,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void One_generation_is_one_snapshot_and_an_old_one_stays_as_it_was()
+    public void Each_generation_has_one_immutable_snapshot()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -54,7 +54,7 @@ public sealed class MailboxActorTests
     /// Otherwise messages would have a keyword bit without a name, and the next keyword would reuse that bit.
     /// </summary>
     [Fact]
-    public void A_keyword_whose_first_message_found_no_room_is_named_with_the_next()
+    public void A_keyword_whose_first_write_failed_is_stored_with_the_next_message()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -121,7 +121,7 @@ public sealed class MailboxActorTests
 
     /// <summary>Otherwise EXPUNGE finds the message again and uses up its attempts during one commit.</summary>
     [Fact]
-    public void The_second_expunge_of_a_message_hears_of_the_conflict_when_the_message_is_gone()
+    public void A_second_expunge_reports_the_conflict_after_the_message_is_removed()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -169,7 +169,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void Numbers_rise_over_commits_that_failed()
+    public void Message_numbers_increase_across_failed_commits()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -189,7 +189,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void An_instance_that_broke_is_followed_by_one_that_has_seen_all_its_writes()
+    public void A_restarted_actor_sees_all_writes_of_the_failed_instance()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -213,7 +213,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void A_mailbox_with_a_write_in_the_lane_is_not_passivated()
+    public void A_mailbox_with_a_queued_write_is_not_passivated()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -247,7 +247,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void Of_a_mailbox_that_does_not_exist_nothing_is_opened_removed_or_shown()
+    public void Open_remove_and_show_fail_for_a_missing_mailbox()
     {
         using var run = new MailboxRun();
         run.Scheduler.Run(async () =>
@@ -277,7 +277,7 @@ public sealed class MailboxActorTests
     }
 
     [Fact]
-    public void More_requests_than_may_wait_for_a_load_are_refused()
+    public void Requests_above_the_stash_limit_are_refused_during_a_load()
     {
         using var run = new MailboxRun(options: new MailboxOptions { StashCapacity = 2 });
         run.Scheduler.Run(async () =>

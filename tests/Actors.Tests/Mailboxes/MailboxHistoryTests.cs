@@ -19,7 +19,7 @@ public sealed class MailboxHistoryTests
     private static readonly MailboxId[] Mailboxes = [Alice, Bob, Carol];
 
     [Fact]
-    public void Whatever_happens_answers_are_true_and_ids_rise()
+    public void Under_random_faults_replies_are_correct_and_ids_increase()
     {
         var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
         var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));

@@ -22,7 +22,7 @@ public sealed class MailboxStateTests
     }
 
     [Fact]
-    public void The_last_uid_is_not_given()
+    public void The_maximum_uid_is_never_assigned()
     {
         var state = new MailboxState(new MailboxId(1), default, default, new Uid(uint.MaxValue - 1), []);
         Deliver(state, Now);
@@ -47,7 +47,7 @@ public sealed class MailboxStateTests
     }
 
     [Fact]
-    public void What_was_abandoned_can_be_removed_again_and_its_ids_stay_a_gap()
+    public void An_abandoned_removal_can_be_repeated_and_abandoned_ids_are_not_reused()
     {
         var state = With(2);
         var removed = Remove(state, new MessageNumber(1))!;
@@ -59,7 +59,7 @@ public sealed class MailboxStateTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0008")]
-    public void No_number_is_given_that_a_foreign_unique_id_looks_like_nor_the_other_way_round()
+    public void Message_numbers_and_imported_unique_ids_never_collide()
     {
         for (var seed = 0; seed < 50; seed++)
         {

@@ -32,7 +32,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
     [Trait("Requirement", "STANXPOP3-C0008")]
     [Trait("Requirement", "STANXPOP3-V0003")]
     [Trait("Requirement", "STANXPOP3-V0006")]
-    public void Ids_are_never_given_again_and_nothing_unmarked_goes_over_100_000_steps()
+    public void Over_100_000_steps_no_id_is_reused_and_no_unmarked_message_is_removed()
     {
         var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
             ? ulong.Parse(given, CultureInfo.InvariantCulture)

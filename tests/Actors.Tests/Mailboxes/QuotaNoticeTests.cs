@@ -19,7 +19,7 @@ public sealed class QuotaNoticeTests
     [InlineData("用户@例え.テスト")]
     [InlineData("مستخدم@مثال.إختبار")]
     [InlineData("İ.ẞ😀@straße.example")]
-    public void A_notice_says_to_every_name_that_a_program_made_it_and_how_full_the_mailbox_is(string address)
+    public void A_notice_is_marked_as_automatic_and_states_the_usage_for_any_address(string address)
     {
         var octets = Write(address);
         using var message = Parse(octets);
@@ -39,7 +39,7 @@ public sealed class QuotaNoticeTests
     }
 
     [Fact]
-    public void A_notice_has_the_lines_of_a_message()
+    public void A_notice_has_valid_message_lines()
     {
         var text = Encoding.UTF8.GetString(Write("jörg@example.test"));
 

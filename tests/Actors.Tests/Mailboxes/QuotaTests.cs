@@ -47,7 +47,7 @@ public sealed class QuotaTests
     [Theory]
     [InlineData("user@example.test", false)]
     [InlineData("jörg@example.test", true)]
-    public void A_notice_to_a_name_in_UTF8_is_known_as_such(string address, bool hasUtf8Header)
+    public void A_notice_to_a_UTF8_address_is_marked_as_UTF8(string address, bool hasUtf8Header)
     {
         using var run = NewRun(1);
         run.Quotas.Address = address;
@@ -85,7 +85,7 @@ public sealed class QuotaTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0004")]
-    public void A_greater_quota_has_a_crossing_of_its_own()
+    public void Raising_the_quota_allows_a_new_notice()
     {
         using var run = NewRun(1);
         run.Scheduler.Run(async () =>
@@ -103,7 +103,7 @@ public sealed class QuotaTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0004")]
-    public void A_notice_that_the_store_does_not_take_waits_for_the_next_write_that_it_takes()
+    public void A_notice_that_fails_to_commit_is_retried_after_the_next_successful_write()
     {
         using var run = NewRun(1);
         run.Scheduler.Run(async () =>
@@ -162,7 +162,7 @@ public sealed class QuotaTests
     [InlineData(0L, 0, 0, false)]
     [Trait("Requirement", "STANXPOP3-E0003")]
     [Trait("Requirement", "EX07-RFC-1870")]
-    public void A_recipient_is_refused_when_used_and_declared_octets_are_more_than_the_quota(
+    public void A_recipient_is_refused_when_used_and_declared_bytes_exceed_the_quota(
         long? storage, long declared, int messages, bool isTaken)
     {
         using var run = NewRun(1, messageOctets: 100);
@@ -202,7 +202,7 @@ public sealed class QuotaTests
     [InlineData(2)]
     [InlineData(3)]
     [Trait("Requirement", "STANXPOP3-E0005")]
-    public void Retention_removes_exactly_what_is_too_old(int seed)
+    public void Retention_removes_exactly_the_expired_messages(int seed)
     {
         var random = new Random(seed);
         using var run = NewRun(seed);

@@ -14,7 +14,7 @@ public sealed class SnapshotSharingTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0004")]
-    public void A_thousand_sessions_share_one_snapshot_and_none_costs_memory_by_the_message()
+    public void A_thousand_sessions_share_one_snapshot_without_per_message_memory()
     {
         using var run = new MailboxRun();
         var large = new MailboxId(9);

@@ -124,7 +124,7 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
     }
 
     [Fact]
-    public async Task An_object_that_cannot_be_deleted_does_not_keep_the_others()
+    public async Task An_object_that_cannot_be_deleted_does_not_block_other_deletions()
     {
         var bucket = Storage.Bucket!;
         string[] names =

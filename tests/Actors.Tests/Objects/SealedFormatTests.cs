@@ -32,7 +32,7 @@ public sealed class SealedFormatTests
     }
 
     [Fact]
-    public void A_descriptor_opens_neither_changed_nor_cut_nor_for_another_body()
+    public void A_modified_truncated_or_misassigned_descriptor_does_not_open()
     {
         var descriptor = SealedBody.SealWhole(7, Message, new PlainKeys());
 
@@ -95,7 +95,7 @@ public sealed class SealedFormatTests
         "[old]\r\naws_access_key_id=x\r\n[default]\r\naws_access_key_id=key\r\naws_secret_access_key=a/b+c=", "utf-16")]
     [InlineData("# mail\nexport AWS_ACCESS_KEY_ID=\"key\"\nexport AWS_SECRET_ACCESS_KEY='a/b+c=' # new\n", "utf-8")]
     [InlineData("[mail]\rAWS_ACCESS_KEY_ID: key \rAWS_SECRET_ACCESS_KEY:\ta/b+c=", "utf-16BE")]
-    public void Credentials_are_read_as_people_save_them(string text, string encoding)
+    public void Credential_files_are_read_in_common_formats(string text, string encoding)
     {
         var file = Path.GetTempFileName();
         try

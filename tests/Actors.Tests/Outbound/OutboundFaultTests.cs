@@ -78,7 +78,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Theory]
     [InlineData(2, 1)]
     [InlineData(1000, 0)]
-    public void A_report_that_fails_after_the_250_does_not_repeat_the_message(int failures, int reports)
+    public void A_DSN_failure_after_the_250_does_not_resend_the_message(int failures, int reports)
     {
         (_run.Notify, _run.BodyReadsToFail) = (NotifyOn.Success, failures);
         Send("bob@a.test");
@@ -90,7 +90,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void Late_news_of_a_row_that_was_read_and_sent_does_not_repeat_it()
+    public void A_late_notification_for_a_sent_row_does_not_resend_it()
     {
         Send("bob@a.test");
         var first = RowOf("bob@a.test");
@@ -110,7 +110,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Theory]
     [InlineData(10, 0)]
     [InlineData(120, 1)]
-    public void A_250_that_cannot_be_recorded_in_a_minute_counts_as_perhaps_twice(int failures, int twice)
+    public void A_250_not_recorded_within_a_minute_counts_as_a_possible_duplicate(int failures, int twice)
     {
         var counted = 0L;
         using var listener = new MeterListener();
@@ -173,7 +173,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void A_host_that_defers_gets_fewer_messages_at_once_until_it_takes_them_again()
+    public void Concurrency_drops_while_a_server_defers_and_recovers_when_it_accepts()
     {
         _run.Hosts.Time = TimeSpan.FromSeconds(1);
         SendMany(400);
@@ -190,7 +190,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void One_deferral_halves_the_pace()
+    public void One_deferral_halves_the_concurrency()
     {
         var pace = new DomainPace(new DomainLimits { Transfers = 20 });
         for (var i = 0; i <= 20; i++)
@@ -244,7 +244,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void A_refusal_whose_report_cannot_be_made_is_tried_again_after_the_back_off()
+    public void A_rejection_whose_bounce_cannot_be_created_is_retried_after_the_backoff()
     {
         _run.Hosts.Judge = _ => new(RecipientFate.Refused, new RemoteReply(550, "5.1.1", "User unknown"));
         _run.BodyReadsToFail = 1;
@@ -258,7 +258,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void A_message_whose_body_is_lost_is_reported_without_it()
+    public void A_message_whose_body_is_lost_is_bounced_without_it()
     {
         Use(new() { Lifetime = TimeSpan.FromHours(1) });
         _run.Hosts.Judge = _ => throw new StoreUnavailableException("No body.");
@@ -326,7 +326,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Theory]
     [InlineData(false, 60)]
     [InlineData(true, 150)]
-    public void Silent_domains_leave_slots_for_living_ones(bool isKnownDead, int domains)
+    public void Unresponsive_domains_leave_slots_for_responsive_ones(bool isKnownDead, int domains)
     {
         _run.Hosts.Timeout = isKnownDead ? null : TimeSpan.FromMinutes(2);
         for (var i = 0; i < domains; i++)
@@ -366,7 +366,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void A_tenants_working_smart_host_gets_mail_while_the_domain_rests()
+    public void A_tenants_working_smart_host_gets_mail_while_the_domain_is_in_backoff()
     {
         _run.Hosts.Silent.Add("a.test");
         _run.Hosts.WorkingRelays.Add(2);
@@ -386,7 +386,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 2)]
-    public void A_message_whose_250_is_outstanding_in_a_drain_is_left_to_the_old_home(bool dies, int transfers)
+    public void A_message_awaiting_its_250_during_a_drain_stays_with_the_old_owner(bool dies, int transfers)
     {
         _run.Hosts.Time = TimeSpan.FromMinutes(2);
         Send("bob@a.test");
@@ -447,7 +447,7 @@ public sealed class OutboundFaultTests : IDisposable
     [Theory]
     [InlineData("info@example.test", "failed")]
     [InlineData("alice@example.test", "delivered")]
-    public void A_report_to_another_host_leaves_as_mail_of_the_recipients_tenant(string recipient, string action)
+    public void A_remote_bounce_is_sent_under_the_recipients_tenant(string recipient, string action)
     {
         _run.Directory.Alias("info", "example.test", "bob@a.test");
         _run.Hosts.Judge = static address =>
@@ -462,7 +462,7 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
-    public void Mail_that_is_on_a_tenants_own_route_while_its_domain_goes_to_rest_is_called_late_once()
+    public void Mail_on_a_tenant_route_gets_one_delay_notice_when_its_domain_enters_backoff()
     {
         Use(new() { DelayNotice = TimeSpan.FromMinutes(1) });
         _run.Hosts.Silent.Add("a.test");

@@ -16,7 +16,7 @@ public sealed class OutboundHistoryTests
     private static readonly string[] Domains = ["a.test", "b.test", "c.test"];
 
     [Fact]
-    public void Whatever_happens_a_recipient_gets_the_message_or_its_sender_hears_why_not()
+    public void Under_random_faults_every_message_is_delivered_or_bounced()
     {
         var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
         var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));

@@ -45,7 +45,7 @@ public sealed class OutboundJunkTests : IDisposable
     }
 
     [Fact]
-    public void Junk_of_a_user_of_ours_leaves_only_when_it_is_released()
+    public void Junk_from_a_local_user_is_sent_only_after_release()
     {
         _run.Scheduler.Run(() => _run.SendAsync("bob@far.test"));
         _run.Scheduler.Advance(TimeSpan.FromHours(1));

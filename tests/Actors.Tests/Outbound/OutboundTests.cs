@@ -34,7 +34,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_for_one_of_our_mailboxes_goes_there_and_the_others_leave()
+    public void Local_copies_are_delivered_and_remote_copies_are_sent()
     {
         Send(OutboundRun.Alice, "bob@a.test");
 
@@ -45,7 +45,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void What_a_host_puts_off_is_tried_again_until_it_takes_it()
+    public void A_deferred_message_is_retried_until_it_is_accepted()
     {
         var attempts = 0;
         _run.Hosts.Judge = _ => ++attempts < 3 ? NotNow : null;
@@ -75,7 +75,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_refusal_comes_back_in_one_report_that_names_what_the_host_said()
+    public void A_rejection_causes_one_bounce_that_quotes_the_server()
     {
         _run.Hosts.Judge = address => address.StartsWith("no", StringComparison.Ordinal) ? Never : null;
         Send("nobody@a.test", "nowhere@a.test", "bob@a.test");
@@ -92,7 +92,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_domain_that_cannot_be_reached_rests_as_a_whole_and_its_senders_hear_of_it()
+    public void An_unreachable_domain_enters_backoff_and_its_senders_are_notified()
     {
         _run.Hosts.Silent.Add("dead.test");
         for (var i = 0; i < 30; i++)
@@ -114,7 +114,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void Domains_that_fell_silent_together_are_retried_in_turn_and_one_with_new_mail_goes_first()
+    public void Domains_that_failed_together_are_retried_in_turn_with_new_mail_first()
     {
         var rows = _run.Store.Spool.Rows;
         _run.Hosts.Silent.UnionWith(Enumerable.Range(0, 450).Select(static number => $"d{number}.test"));
@@ -159,7 +159,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void Off_nothing_is_sent_and_all_of_it_is_kept()
+    public void With_outbound_delivery_off_all_mail_stays_queued()
     {
         using var off = new OutboundRun(options: new OutboundOptions());
         Assert.Equal(AcceptVerdict.Committed, off.Scheduler.Run(() => off.SendAsync("bob@a.test")));
@@ -171,7 +171,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void Whoever_sends_to_more_recipients_than_one_user_may_has_the_further_mail_held()
+    public void Mail_above_a_users_recipient_limit_is_held()
     {
         using var run = new OutboundRun(options: new OutboundOptions { IsOn = true, RecipientsPerUserAndHour = 3 });
         run.Scheduler.Run(() => run.SendAsync("1@a.test", "2@a.test", "3@a.test"));
@@ -186,7 +186,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_tenant_that_has_as_many_connections_as_it_may_does_not_delay_others()
+    public void A_tenant_at_its_connection_limit_does_not_delay_others()
     {
         using var run = new OutboundRun(options: new OutboundOptions { IsOn = true, TransfersPerTenant = 1 });
         SendAs(run, tenant: 2, count: 300, "flood");
@@ -200,7 +200,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void What_exceeds_the_rate_of_a_tenant_leaves_later_and_that_of_others_now()
+    public void Mail_above_a_tenants_rate_is_delayed_without_affecting_other_tenants()
     {
         using var run = new OutboundRun(
             options: new OutboundOptions { IsOn = true, MessagesPerTenantAndMinute = 10 });
@@ -220,7 +220,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_tenant_above_its_rate_uses_up_nothing_of_the_domains_minute()
+    public void A_tenant_above_its_rate_does_not_consume_the_domains_rate()
     {
         using var run = new OutboundRun(options: new OutboundOptions
         {
@@ -236,7 +236,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_bounce_to_a_rewritten_sender_goes_on_to_who_sent_the_message()
+    public void A_bounce_to_an_SRS_address_is_relayed_to_the_original_sender()
     {
         _run.Directory.Alias("info", "example.test", "Bob@a.test");
         var forwarded = Resolve(new SmtpPath("info", "example.test"), new SmtpPath("carol", "b.test"), default);
@@ -256,7 +256,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_is_removed_while_its_message_is_sent_has_none_of_the_others_sent_again()
+    public void Removing_a_copy_during_a_transfer_does_not_resend_the_others()
     {
         _run.Hosts.Time = TimeSpan.FromSeconds(2);
         Send("bob@a.test", "carol@a.test", "dave@a.test");
@@ -273,7 +273,7 @@ public sealed class OutboundTests : IDisposable
     }
 
     [Fact]
-    public void A_forwarded_copy_leaves_with_a_sender_of_ours_and_its_report_goes_to_who_sent_it()
+    public void A_forwarded_copy_has_a_rewritten_sender_and_bounces_to_the_original_one()
     {
         _run.Directory.Alias("info", "example.test", "bob@a.test");
         _run.Hosts.Judge = static address => address == "bob@a.test" ? Never : null;
@@ -294,7 +294,7 @@ public sealed class OutboundTests : IDisposable
     [InlineData("bob%a.test", "example.org")]
     [InlineData("bob@a.test", "example.org")]
     [InlineData("bob!a.test", "[192.0.2.1]")]
-    public void Strangers_do_not_send_to_other_hosts_in_any_spelling(string localPart, string domain) =>
+    public void Unauthenticated_clients_cannot_relay_with_any_address_spelling(string localPart, string domain) =>
         Assert.IsType<RecipientVerdict.NotLocal>(
             Resolve(new SmtpPath(localPart, domain), new SmtpPath("carol", "b.test"), default));
 
@@ -304,7 +304,7 @@ public sealed class OutboundTests : IDisposable
     [InlineData("info", "example.test", true)]
     [InlineData("bob", "example.test", false)]
     [InlineData("alice", "elsewhere.test", false)]
-    public void A_user_sends_under_his_own_addresses_only(string localPart, string domain, bool isHis)
+    public void A_user_can_send_only_from_own_addresses(string localPart, string domain, bool isHis)
     {
         _run.Directory.Alias("info", "example.test", OutboundRun.Alice);
 

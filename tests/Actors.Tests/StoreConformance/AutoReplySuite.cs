@@ -12,7 +12,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
     private static readonly AutoReply Reply = new("Away", "Back on Monday.\r\n", Now, Now + Week);
 
     [Fact]
-    public async Task A_reply_comes_back_as_it_was_set_until_it_is_replaced_or_removed()
+    public async Task A_reply_is_stored_until_it_is_replaced_or_removed()
     {
         var alice = await Store.AddUserAsync();
         Assert.Null(await Store.AutoReplies.FindAsync(alice, Token));
@@ -51,7 +51,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Of_many_who_answer_one_sender_at_once_one_does()
+    public async Task Only_one_concurrent_reply_to_a_sender_is_allowed()
     {
         var alice = await Store.AddUserAsync();
         for (var week = 0; week < 3; week++)
@@ -65,7 +65,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Of_more_than_a_thousand_senders_the_first_are_forgotten()
+    public async Task Above_a_thousand_senders_the_oldest_are_evicted()
     {
         var alice = await Store.AddUserAsync();
         for (var sender = 0; sender < 1100; sender++)
@@ -82,7 +82,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_reply_goes_with_its_user()
+    public async Task A_reply_is_deleted_with_its_user()
     {
         var alice = await Store.AddUserAsync();
         await Store.AutoReplies.SetAsync(alice, Reply, Token);

@@ -86,7 +86,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
 
     /// <summary>Filters inspect a message before it is accepted.</summary>
     [Fact]
-    public async Task What_is_staged_reads_back_before_the_body_is_live()
+    public async Task Staged_chunks_are_readable_before_the_body_is_live()
     {
         var octets = new byte[(2 * BodyLayout.ChunkOctets) + 77];
         new Random(octets.Length).NextBytes(octets);
@@ -107,7 +107,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task The_first_read_of_a_message_says_when_it_is_gone()
+    public async Task The_first_read_reports_a_removed_message()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -125,7 +125,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Beginnings_are_read_one_behind_the_other_up_to_a_body_that_is_not_there()
+    public async Task A_batch_read_of_body_prefixes_stops_at_the_first_missing_body()
     {
         var alice = await Store.AddUserAsync();
         var wanted = new List<BodyBeginning>();
@@ -153,7 +153,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task Bodies_that_are_read_to_be_sent_leave_their_gaps_alone(int count)
+    public async Task A_batch_read_for_sending_leaves_the_buffer_gaps_untouched(int count)
     {
         var alice = await Store.AddUserAsync();
         var wanted = new List<BodyBeginning>();
@@ -190,7 +190,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     [Theory]
     [InlineData(0)]
     [InlineData(300_000)]
-    public async Task A_body_becomes_live_once_and_whoever_is_second_finds_it_there(int staged)
+    public async Task A_body_becomes_live_once_and_a_second_commit_reuses_it(int staged)
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -223,7 +223,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task After_a_chunk_that_is_not_full_comes_none()
+    public async Task A_chunk_after_a_partial_chunk_is_refused()
     {
         var id = Store.Bodies.NextId();
         Assert.Equal(CommitOutcome.Committed,
@@ -255,7 +255,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_body_goes_a_day_after_its_last_reference_and_not_before()
+    public async Task A_body_is_deleted_a_day_after_its_last_reference()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -277,7 +277,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Bodies_of_a_removed_user_go_unless_another_has_them()
+    public async Task Bodies_of_a_removed_user_are_deleted_unless_shared()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -292,7 +292,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Chunks_that_never_became_a_body_go_after_an_hour()
+    public async Task Abandoned_chunks_are_deleted_after_an_hour()
     {
         var id = Store.Bodies.NextId();
         var chunk = new byte[BodyLayout.ChunkOctets];

@@ -25,7 +25,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task What_was_committed_is_there_after_a_crash_and_ids_go_on()
+    public async Task Commits_survive_a_crash_and_ids_keep_increasing()
     {
         var alice = await Store.AddUserAsync();
         var last = 0L;
@@ -43,7 +43,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Ids_that_were_given_but_not_used_are_not_given_again_after_a_crash()
+    public async Task Unused_allocated_ids_are_not_reused_after_a_crash()
     {
         var given = Store.Bodies.NextId();
 
@@ -53,7 +53,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Many_units_at_once_are_all_committed_and_told_their_own_end()
+    public async Task Concurrent_write_batches_all_commit_and_get_their_own_results()
     {
         var users = new List<MailboxId>();
         for (var index = 0; index < 8; index++)
@@ -81,7 +81,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task An_incomplete_unit_at_the_head_holds_its_place_and_what_stands_behind_it()
+    public async Task An_incomplete_write_batch_blocks_those_queued_after_it()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -103,7 +103,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_unit_that_a_contributor_withdrew_from_writes_nothing()
+    public async Task A_write_batch_with_a_withdrawn_contributor_writes_nothing()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("x");
@@ -119,7 +119,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Only_the_guilty_units_of_a_batch_are_refused()
+    public async Task Only_the_invalid_write_batches_of_a_transaction_are_refused()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -151,7 +151,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     [InlineData(5, 4, 99, 99)]
     [InlineData(5, 6, 5, 99)]
     [InlineData(5, 6, 6, 5)]
-    public async Task A_number_uid_or_modseq_from_before_is_refused(long first, long number, uint uid, long modSeq)
+    public async Task A_stale_number_uid_or_modseq_is_refused(long first, long number, uint uid, long modSeq)
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, first);
@@ -197,7 +197,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     [InlineData(new long[] { 1, 2, 9 })]
     [InlineData(new long[] { 1, 2, 2 })]
     [InlineData(new long[] { 9 })]
-    public async Task A_removal_that_does_not_find_all_it_names_removes_nothing(long[] numbers)
+    public async Task A_removal_with_a_missing_message_removes_nothing(long[] numbers)
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1);
@@ -209,7 +209,7 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_removal_takes_what_it_names_and_nothing_else()
+    public async Task A_removal_deletes_only_the_listed_messages()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");

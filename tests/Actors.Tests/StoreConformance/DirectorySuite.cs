@@ -110,7 +110,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Keys_are_completed_unless_the_password_has_changed_meanwhile()
+    public async Task Credentials_are_completed_unless_the_password_has_changed()
     {
         await Store.AddUserAsync();
         await Directory.SetKeysAsync("alice", "example.test", Keys, Token);
@@ -130,7 +130,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_removed_user_takes_the_mailbox_along_and_the_number_is_not_given_again()
+    public async Task Removing_a_user_removes_the_mailbox_and_its_id_is_not_reused()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1);
@@ -147,7 +147,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_domain_with_users_is_kept_unless_they_go_too()
+    public async Task A_domain_with_users_is_removed_only_together_with_them()
     {
         var alice = await Store.AddUserAsync();
         await Directory.AddAliasAsync("info", "example.test", ["alice@example.test"], Token);
@@ -205,7 +205,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Changed_is_raised_for_what_changed_and_for_nothing_else()
+    public async Task Changed_is_raised_only_for_actual_changes()
     {
         var heard = new ConcurrentQueue<string>();
         Directory.Changed += heard.Enqueue;
@@ -248,7 +248,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Totals_count_what_is_in_the_mailbox()
+    public async Task Totals_match_the_mailbox_contents()
     {
         var alice = await Store.AddUserAsync();
         Assert.Equal(new MailboxTotals(0, 0, null, null), await Directory.TotalsAsync(alice, Token));

@@ -136,7 +136,7 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
     }
 
     [Fact]
-    public async Task The_settings_go_with_their_tenant()
+    public async Task The_settings_are_deleted_with_their_tenant()
     {
         await Store.Tenants.AddAsync("empty", new(), Token);
         await Directories.SetAsync((await Store.Tenants.FindAsync("empty", Token))!.Id, "{}", [1], Interval, Token);

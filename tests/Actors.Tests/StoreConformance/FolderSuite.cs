@@ -14,7 +14,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     private static readonly FolderId Second = new(2);
 
     [Fact]
-    public async Task A_view_follows_what_is_committed_over_a_crash()
+    public async Task A_view_reflects_commits_across_a_crash()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1, "first");
@@ -128,7 +128,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Flags_change_only_where_nobody_was_faster_and_only_what_is_another()
+    public async Task A_flag_change_skips_concurrently_modified_and_unchanged_messages()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1, "first");
@@ -149,7 +149,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_message_that_is_moved_is_in_one_folder_and_leaves_nothing_to_bring_back()
+    public async Task A_moved_message_is_in_one_folder_and_leaves_no_restorable_copy()
     {
         var alice = await Store.AddUserAsync();
         var body = await Store.DeliverAsync(alice, 1, "first");
@@ -192,7 +192,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Folders_are_made_renamed_and_deleted_with_what_is_in_them()
+    public async Task Folders_are_created_renamed_and_deleted_with_their_contents()
     {
         var alice = await Store.AddUserAsync();
         var first = await Store.Folders.ListAsync(alice, withCounts: false, Token);

@@ -13,7 +13,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0009")]
     [Trait("Requirement", "STANXPOP3-C0007")]
-    public async Task A_foreign_unique_id_is_kept_to_the_letter_over_a_crash()
+    public async Task An_imported_unique_id_survives_a_crash_unchanged()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1);
@@ -28,7 +28,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_mailbox_without_foreign_unique_ids_has_nothing_of_them()
+    public async Task A_mailbox_without_imports_has_no_imported_unique_ids()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1);
@@ -41,7 +41,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0008")]
-    public async Task A_foreign_unique_id_is_taken_once_even_when_its_message_is_gone()
+    public async Task An_imported_unique_id_cannot_be_reused_after_its_message_is_removed()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -58,7 +58,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0008")]
-    public async Task Numbers_that_foreign_unique_ids_look_like_are_known_after_a_removal()
+    public async Task Numeric_imported_ids_stay_reserved_after_a_removal()
     {
         var alice = await Store.AddUserAsync();
         await ImportAsync(alice, 1, "a", "6612345600000001");
@@ -72,7 +72,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_source_s_message_is_taken_once_and_its_mark_comes_with_the_message()
+    public async Task A_source_message_is_imported_once_and_its_mark_commits_with_it()
     {
         var alice = await Store.AddUserAsync();
         Assert.Equal(ImportStanding.New, await FindAsync(alice, "a"));
@@ -89,7 +89,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Marks_are_forgotten_after_90_days_and_foreign_unique_ids_never()
+    public async Task Import_marks_expire_after_90_days_but_imported_unique_ids_do_not()
     {
         var alice = await Store.AddUserAsync();
         await ImportAsync(alice, 1, "a", Foreign);
@@ -105,7 +105,7 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Marks_and_foreign_unique_ids_go_with_their_mailbox()
+    public async Task Import_marks_and_unique_ids_are_deleted_with_their_mailbox()
     {
         var alice = await Store.AddUserAsync();
         await ImportAsync(alice, 1, "a", Foreign);

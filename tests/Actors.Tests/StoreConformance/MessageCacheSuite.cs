@@ -10,7 +10,7 @@ public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine
     private static readonly TimeSpan UnreferencedFor = TimeSpan.FromDays(1);
 
     [Fact]
-    public async Task What_is_kept_is_there_after_a_crash_once_and_under_its_kind()
+    public async Task A_cache_entry_is_stored_once_per_kind_and_survives_a_crash()
     {
         var mailbox = await Store.AddUserAsync();
         BodyId[] bodies = new BodyId[40];
@@ -35,7 +35,7 @@ public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine
     }
 
     [Fact]
-    public async Task It_goes_with_the_message_and_is_not_kept_of_one_that_is_gone()
+    public async Task A_cache_entry_is_deleted_with_its_message_and_not_stored_for_a_removed_one()
     {
         var mailbox = await Store.AddUserAsync();
         var body = (await Store.DeliverAsync(mailbox, 1)).Body;

@@ -22,7 +22,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
     private readonly List<(SpoolRow Row, StoreOperation.InsertBody Body, string Text)> _spooled = [];
 
     [Fact]
-    public async Task A_store_holds_what_was_committed_and_nothing_else_through_crashes()
+    public async Task A_store_holds_exactly_the_committed_data_across_crashes()
     {
         var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
             ? int.Parse(given, CultureInfo.InvariantCulture)

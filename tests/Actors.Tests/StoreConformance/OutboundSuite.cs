@@ -44,7 +44,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_row_comes_back_with_its_queue_its_marks_and_all_wishes_also_after_a_crash()
+    public async Task A_row_keeps_its_queue_marks_and_options_across_a_crash()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
@@ -77,7 +77,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Rows_for_hosts_elsewhere_and_for_mailboxes_do_not_see_each_other()
+    public async Task Remote_and_local_rows_are_queried_separately()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
@@ -93,7 +93,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_list_finds_rows_for_hosts_elsewhere_by_recipient_and_domain()
+    public async Task A_list_finds_remote_rows_by_recipient_and_domain()
     {
         var body = Store.Body("text");
         SpoolRow[] rows =
@@ -165,7 +165,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Ten_thousand_queues_are_listed_by_pages_that_cost_the_same_whatever_waits_in_each()
+    public async Task The_cost_of_listing_queues_does_not_depend_on_their_length()
     {
         var body = Store.Body("text");
         await Store.CommitAsync(body, Insert(Row(Queue, body)));
@@ -208,7 +208,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Late_and_held_rows_are_found_without_a_look_at_all_others()
+    public async Task Late_and_held_rows_are_found_without_a_full_scan()
     {
         var body = Store.Body("text");
         await Store.CommitAsync(body, Insert(Row(Queue, body)));
@@ -266,7 +266,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_unit_that_takes_a_row_may_put_another_message_into_a_mailbox()
+    public async Task One_write_batch_can_remove_a_row_and_deliver_another_message()
     {
         var alice = await Store.AddUserAsync();
         var (sent, other) = (Store.Body("sent"), Store.Body("other"));
@@ -286,7 +286,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Due_rows_of_a_queue_come_with_the_longest_wait_first_and_none_that_is_held_or_given_up()
+    public async Task Due_rows_are_listed_oldest_first_without_held_or_failed_ones()
     {
         var body = Store.Body("text");
         var late = Row(Queue, body) with { NextAttempt = Start + TimeSpan.FromMinutes(2) };
@@ -307,7 +307,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Only_the_named_marks_change_and_a_row_that_is_gone_needs_none()
+    public async Task Only_the_specified_marks_change_and_a_missing_row_is_ignored()
     {
         var body = Store.Body("text");
         var row = Row(Queue, body, SpoolMarks.HeldByLimit | SpoolMarks.RequiresTls);
@@ -350,7 +350,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_policy_replaces_that_of_its_domain_and_at_the_bound_the_oldest_goes()
+    public async Task A_policy_replaces_its_predecessor_and_the_oldest_is_evicted_at_the_limit()
     {
         var renewed = new StoredStsPolicy("a.test", "2", "new", Start.AddDays(2));
         StoredStsPolicy[] policies =
@@ -419,7 +419,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_trouble_replaces_the_one_before_and_is_cleared_once_for_all()
+    public async Task A_domain_failure_replaces_the_previous_one_and_is_cleared_once()
     {
         var trouble = new DomainTrouble(
             "remote.test", 1, Start, Start + TimeSpan.FromMinutes(5), "mx.remote.test", "450 \0 later");

@@ -17,7 +17,7 @@ public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
     private IPasswordStore Passwords => Store.Passwords;
 
     [Fact]
-    public async Task A_foreign_hash_stands_until_there_are_keys()
+    public async Task An_imported_hash_is_kept_until_SCRAM_credentials_exist()
     {
         await Store.AddUserAsync();
         var told = new List<string>();
@@ -37,7 +37,7 @@ public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_suspended_user_needs_no_keys()
+    public async Task A_suspended_user_is_not_listed_as_lacking_credentials()
     {
         await Store.AddUserAsync();
         await Passwords.SetForeignHashAsync(await FindAsync(), Hash, Token);
@@ -70,7 +70,7 @@ public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_use_is_noted_and_a_revoked_password_is_gone()
+    public async Task App_password_use_is_recorded_and_revocation_deletes_it()
     {
         var id = await Store.AddUserAsync();
         await AddAsync(await FindAsync(), "phone", Keys);

@@ -35,7 +35,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_the_units_of_a_shard_that_has_gone_fail_and_the_rest_of_the_batch_commits()
+    public async Task Only_write_batches_of_a_lost_shard_fail_and_the_others_commit()
     {
         var (alice, bob) = await UsersInTwoShardsAsync();
         await OwnAllAsync(epoch: 7);
@@ -69,7 +69,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
     [InlineData("owner = owner + 1")]
     [InlineData("incarnation = incarnation + 1")]
     [InlineData("epoch = epoch - 1")]
-    public async Task A_shard_that_is_another_s_is_not_written(string change)
+    public async Task A_write_to_another_nodes_shard_is_refused(string change)
     {
         var (alice, _) = await UsersInTwoShardsAsync();
         await OwnAllAsync(epoch: 7);
@@ -84,7 +84,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
     [Theory]
     [InlineData("incarnation = incarnation + 1")]
     [InlineData("state = 3")]
-    public async Task A_start_of_a_node_that_has_lost_its_place_writes_nothing_any_more(string change)
+    public async Task A_replaced_incarnation_cannot_write(string change)
     {
         var (alice, bob) = await UsersInTwoShardsAsync();
         await OwnAllAsync(epoch: 7);
@@ -130,7 +130,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_joined_anew_writes_under_its_new_start_and_what_it_decided_before_is_refused()
+    public async Task A_rejoined_node_writes_as_its_new_incarnation_and_earlier_writes_are_refused()
     {
         var (alice, bob) = await UsersInTwoShardsAsync();
         await OwnAllAsync(epoch: 7);

@@ -22,7 +22,7 @@ public sealed class PostgresHistoryTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public async Task A_restored_dump_is_refused_until_the_restore_is_accepted_and_then_no_id_comes_again()
+    public async Task A_restored_dump_is_refused_until_accepted_and_then_no_id_is_reused()
     {
         using var engine = new PostgresEngine();
         var connection = await engine.ConnectionAsync();

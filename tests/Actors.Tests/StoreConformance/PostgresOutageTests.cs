@@ -40,7 +40,7 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
-    public async Task A_unit_whose_outcome_nobody_knows_is_not_answered_before_the_database_tells()
+    public async Task A_write_with_an_unknown_outcome_waits_until_the_database_confirms_it()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
         using var server = new PostgresServer();
@@ -73,7 +73,7 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
-    public async Task Under_load_a_killed_server_loses_nothing_that_was_committed_and_nothing_comes_twice()
+    public async Task Killing_the_server_under_load_neither_loses_nor_duplicates_commits()
     {
         const int senders = 12;
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
@@ -129,7 +129,7 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
-    public async Task A_database_that_is_silent_fails_units_and_reads_and_recovers()
+    public async Task Writes_and_reads_fail_while_the_database_hangs_and_then_recover()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
         using var server = new PostgresServer();
@@ -154,7 +154,7 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
-    public async Task A_full_disk_fails_what_needs_room_as_out_of_space_and_ends_with_its_cause()
+    public async Task Writes_fail_as_out_of_space_until_the_disk_has_room()
     {
         using var engine = new PostgresEngine();
         await using var store = await engine.OpenPostgresAsync(TimeProvider.System);
@@ -176,7 +176,7 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
-    public async Task A_unit_that_cannot_be_sent_is_refused_alone()
+    public async Task An_unsendable_write_batch_fails_without_affecting_others()
     {
         using var engine = new PostgresEngine { Configure = options => options with { CommitConnections = 1 } };
         await using var store = await engine.OpenPostgresAsync(TimeProvider.System);

@@ -80,7 +80,7 @@ public sealed class PostgresSettingsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_search_path_that_is_changed_later_does_not_lead_away_from_the_mail()
+    public async Task A_later_search_path_change_does_not_hide_the_tables()
     {
         await using var store = await _engine.OpenPostgresAsync(TimeProvider.System);
         var alice = await store.AddUserAsync();
@@ -142,7 +142,7 @@ public sealed class PostgresSettingsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_pooler_in_transaction_mode_is_refused_with_what_to_do()
+    public async Task A_pooler_in_transaction_mode_is_refused_with_advice()
     {
         Assert.SkipWhen(PostgresPooler.Missing is not null, PostgresPooler.Missing ?? "");
         using var pooler = new PostgresPooler(await _engine.ConnectionAsync(), "transaction");

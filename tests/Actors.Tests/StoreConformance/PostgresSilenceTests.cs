@@ -40,7 +40,7 @@ public sealed class PostgresSilenceTests
     }
 
     [Fact]
-    public async Task A_store_goes_on_at_the_standby_when_the_primary_falls_silent()
+    public async Task A_store_fails_over_to_the_standby_when_the_primary_hangs()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
         using var primary = new PostgresServer();

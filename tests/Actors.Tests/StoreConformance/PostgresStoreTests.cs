@@ -41,11 +41,11 @@ public sealed class PostgresStoreTests : IDisposable
         () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
 
     [Fact]
-    public Task A_store_from_before_there_were_hosts_elsewhere_opens_whole() => OldSpool.AssertOpensWholeAsync(
+    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(
         () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
 
     [Fact]
-    public async Task A_user_who_sends_through_two_nodes_at_once_gets_exactly_what_he_may()
+    public async Task The_sending_limit_is_exact_across_two_concurrent_nodes()
     {
         await using var here = await _engine.OpenPostgresAsync(TimeProvider.System, "here");
         await using var there = await _engine.OpenPostgresAsync(TimeProvider.System, "there");
@@ -66,7 +66,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Units_of_several_lanes_keep_each_mailbox_in_its_order()
+    public async Task Parallel_commit_queues_preserve_the_order_within_each_mailbox()
     {
         var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
             ? int.Parse(given, CultureInfo.InvariantCulture)
@@ -115,7 +115,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Changes_of_the_directory_and_of_limits_are_told_to_other_nodes()
+    public async Task Other_nodes_are_notified_of_directory_and_limit_changes()
     {
         await using var here = await _engine.OpenPostgresAsync(TimeProvider.System, "here");
         await using var there = await _engine.OpenPostgresAsync(TimeProvider.System, "there");
@@ -138,7 +138,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_mailbox_that_another_node_removed_takes_no_mail_and_octets_are_those_of_all_nodes()
+    public async Task Mailbox_removal_and_used_bytes_are_visible_across_nodes()
     {
         await using var here = await _engine.OpenPostgresAsync(TimeProvider.System, "here");
         await using var there = await _engine.OpenPostgresAsync(TimeProvider.System, "there");
@@ -244,7 +244,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_wrong_with_a_connection_is_said_with_its_place_and_never_with_the_password()
+    public async Task A_connection_error_names_the_server_but_never_the_password()
     {
         var good = new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync());
         string With(Action<NpgsqlConnectionStringBuilder> change)
@@ -268,7 +268,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Of_several_hosts_the_one_that_takes_writes_is_found()
+    public async Task The_writable_server_is_selected_among_several_hosts()
     {
         var one = new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync());
         _engine.Route = _ => new NpgsqlConnectionStringBuilder(one.ConnectionString)
@@ -304,7 +304,7 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Settings_of_the_server_that_lose_mail_are_told()
+    public async Task Server_settings_that_risk_mail_loss_are_reported()
     {
         using var server = new PostgresServer("fsync = off", "full_page_writes = off", "synchronous_commit = off");
         var database = await OpenAsync(await server.NewDatabaseAsync());

@@ -14,7 +14,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0003")]
-    public async Task Limits_are_kept_at_the_level_where_they_were_set_over_a_crash()
+    public async Task Limits_keep_their_level_across_a_crash()
     {
         var mailbox = await Store.AddUserAsync();
         Assert.Null(await Store.Quotas.ShortestRetentionAsync(Token));
@@ -42,7 +42,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Limits_of_what_does_not_exist_are_not_found()
+    public async Task Limits_of_a_missing_object_are_not_found()
     {
         await Store.AddUserAsync();
         foreach (var target in (LimitTarget[])[
@@ -57,7 +57,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0003")]
-    public async Task Octets_are_counted_with_every_commit_and_not_with_one_that_is_refused()
+    public async Task Used_bytes_change_only_with_successful_commits()
     {
         var mailbox = await Store.AddUserAsync();
         await Store.DeliverAsync(mailbox, 1, new string('a', 100));
@@ -77,7 +77,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0004")]
-    public async Task The_mark_of_a_warning_goes_with_the_removal_that_makes_room_enough()
+    public async Task A_removal_that_frees_enough_space_clears_the_warning_mark()
     {
         var mailbox = await Store.AddUserAsync();
         await Store.DeliverAsync(mailbox, 1, new string('a', 100));
@@ -98,7 +98,7 @@ public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0005")]
-    public async Task Only_mailboxes_that_may_hold_old_messages_are_named_by_their_own_retention()
+    public async Task Retention_candidates_are_only_mailboxes_that_may_hold_expired_messages()
     {
         var old = StoreSteps.Received;
         var now = old.AddDays(10);

@@ -15,7 +15,7 @@ public sealed class ReadersTests : IDisposable
     public void Dispose() => _engine.Dispose();
 
     [Fact]
-    public async Task Others_read_while_a_download_has_a_readers_thread()
+    public async Task Other_reads_proceed_while_a_download_occupies_a_reader_thread()
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
 

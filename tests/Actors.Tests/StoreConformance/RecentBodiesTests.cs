@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 public sealed class RecentBodiesTests
 {
     [Fact]
-    public void Over_several_rounds_of_the_ring_a_body_is_whole_or_not_there()
+    public void After_the_ring_wraps_a_body_is_either_complete_or_absent()
     {
         var (recent, random, bodies) = (new RecentBodies(), new Random(1), new List<byte[]>());
         var (room, oldest) = (new byte[40_000], 0);
@@ -31,7 +31,7 @@ public sealed class RecentBodiesTests
     }
 
     [Fact]
-    public void The_end_of_a_beginning_is_not_taken_for_the_end_of_its_body()
+    public void A_cached_prefix_is_not_mistaken_for_the_whole_body()
     {
         var (recent, room) = (new RecentBodies(), new byte[3]);
         recent.Keep(new BodyId(1), "abcde"u8, isWhole: false);

@@ -12,7 +12,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     public static readonly RemovedKeeping Kept = new(TimeSpan.FromDays(3), TimeSpan.FromDays(10), 10_000);
 
     [Fact]
-    public async Task A_removed_message_is_in_no_mailbox_and_kept_for_its_time_over_a_crash()
+    public async Task A_removed_message_is_hidden_and_retained_across_a_crash()
     {
         var alice = await Store.AddUserAsync();
         var body = await Store.DeliverAsync(alice, 1, "first");
@@ -40,7 +40,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_message_comes_back_once_whatever_answer_was_lost()
+    public async Task A_repeated_restore_restores_a_message_once()
     {
         var alice = await Store.AddUserAsync();
         var body = await Store.DeliverAsync(alice, 1, "text");
@@ -58,7 +58,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task What_can_come_back_stays_in_the_index_of_texts_unless_its_tenant_wants_none()
+    public async Task Restorable_messages_stay_in_the_full_text_index_unless_it_is_disabled()
     {
         var (alice, bob) = (await Store.AddUserAsync(), await Store.AddUserAsync("bob"));
         var body = await Store.DeliverAsync(alice, 1, "text");
@@ -81,7 +81,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Of_too_much_that_was_removed_the_latest_is_kept()
+    public async Task Above_the_limit_the_most_recently_removed_messages_are_kept()
     {
         var alice = await Store.AddUserAsync();
         for (var number = 1; number <= 20; number++)
@@ -103,7 +103,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_removed_user_comes_back_as_he_was_unless_somebody_has_the_name()
+    public async Task A_removed_user_is_restored_unchanged_unless_the_name_is_in_use()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1, "text");
@@ -136,7 +136,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Users_of_a_removed_domain_come_back_when_its_tenant_has_it_again_and_to_nobody_else()
+    public async Task Users_of_a_removed_domain_can_be_restored_only_to_the_same_tenant()
     {
         var alice = await Store.AddUserAsync();
         await Store.DeliverAsync(alice, 1, "text");
@@ -159,7 +159,7 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_removed_user_is_gone_with_all_mail_when_the_time_is_over()
+    public async Task A_removed_user_and_all_mail_are_erased_after_the_retention_period()
     {
         var alice = await Store.AddUserAsync();
         var body = await Store.DeliverAsync(alice, 1, "text");

@@ -104,7 +104,7 @@ public abstract class RestoreSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task What_was_set_since_the_domain_was_added_again_takes_precedence()
+    public async Task Settings_made_after_a_domain_is_added_again_take_precedence()
     {
         await RemoveFullDomainAsync();
         await Store.AddUserAsync("team");

@@ -10,7 +10,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     private static readonly DateTimeOffset Hour = new(2026, 2, 3, 4, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public async Task A_user_sends_as_much_as_he_may_in_a_clock_hour_and_in_the_next_one_again()
+    public async Task The_hourly_sending_limit_resets_with_each_clock_hour()
     {
         var alice = await UserAsync("alice");
         var last = Hour + TimeSpan.FromMinutes(59);
@@ -29,7 +29,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_day_is_the_hour_and_the_23_before()
+    public async Task The_daily_limit_covers_the_current_and_previous_23_hours()
     {
         var alice = await UserAsync("alice");
         Assert.Equal(CommitOutcome.Committed, await CountAsync(alice, Hour, 5, perDay: 8));
@@ -45,7 +45,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Nothing_of_a_unit_over_the_limit_is_written_and_all_others_of_its_batch_are()
+    public async Task A_write_batch_above_the_limit_fails_whole_and_the_others_commit()
     {
         var (alice, bob) = (await UserAsync("alice"), await UserAsync("bob"));
         var body = Store.Body("text");
@@ -80,7 +80,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Users_who_send_from_all_sides_at_once_get_exactly_what_they_may()
+    public async Task The_sending_limit_is_exact_under_concurrency()
     {
         var (alice, bob) = (await UserAsync("alice"), await UserAsync("bob"));
         var body = Store.Body("text");
@@ -101,7 +101,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Hours_that_count_no_more_and_troubles_that_nobody_tries_are_swept()
+    public async Task Expired_hourly_counts_and_stale_domain_failures_are_swept()
     {
         var alice = await UserAsync("alice");
         var now = Time.GetUtcNow();
@@ -122,7 +122,7 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task What_a_user_has_sent_is_forgotten_with_the_user()
+    public async Task Sent_counts_are_deleted_with_their_user()
     {
         var alice = await UserAsync("alice");
         await CountAsync(alice, Hour, 5);

@@ -32,7 +32,7 @@ public abstract class SigningKeySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_key_is_switched_and_removed_and_others_hear_of_it()
+    public async Task Switching_and_removing_a_key_raise_change_notifications()
     {
         var heard = 0;
         Store.Directory.Changed += _ => Interlocked.Increment(ref heard);
@@ -61,7 +61,7 @@ public abstract class SigningKeySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Keys_go_with_their_domain_in_whichever_form_it_was_added()
+    public async Task Keys_are_deleted_with_their_domain_in_any_spelling()
     {
         await Store.AddUserAsync("alice", "bücher.example");
         await Store.AddUserAsync("bob", "other.test");

@@ -13,7 +13,7 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
         new("sender@elsewhere.test", "Alice@Example.test", SmtpBodyKind.BinaryMime, true, "bob@example.test");
 
     [Fact]
-    public async Task A_row_comes_back_as_it_was_put_there_also_after_a_crash()
+    public async Task A_row_survives_a_crash_unchanged()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
@@ -57,7 +57,7 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_row_is_taken_once_and_what_would_come_with_it_a_second_time_is_not_written()
+    public async Task A_second_removal_of_a_row_fails_with_its_whole_write_batch()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
@@ -96,7 +96,7 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_refused_unit_leaves_its_rows_and_the_count_as_they_were()
+    public async Task A_refused_write_batch_leaves_rows_and_count_unchanged()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
@@ -134,7 +134,7 @@ public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_deferred_row_is_due_when_it_says_so_and_a_row_that_is_gone_needs_no_note()
+    public async Task A_deferred_row_is_due_at_its_retry_time_and_a_missing_row_is_ignored()
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");

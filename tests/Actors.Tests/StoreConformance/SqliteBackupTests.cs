@@ -35,7 +35,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backup_is_the_moment_it_began_while_mail_goes_on()
+    public async Task A_backup_is_a_consistent_snapshot_while_mail_arrives()
     {
         // Add enough data that the copy takes more than one step.
         for (var number = 1; number <= 300; number++)
@@ -71,7 +71,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_index_of_texts_comes_back_with_the_mail()
+    public async Task The_full_text_index_is_restored_with_the_mail()
     {
         var token = TestContext.Current.CancellationToken;
         BodyId[] bodies = [(await _store.DeliverAsync(_alice, 1)).Body, (await _store.DeliverAsync(_alice, 2)).Body];
@@ -86,7 +86,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_is_restored_into_a_store_that_is_there_or_from_what_is_none()
+    public async Task Restore_refuses_an_existing_store_and_an_invalid_backup()
     {
         await _store.DeliverAsync(_alice, 1);
         Backup();
@@ -118,7 +118,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_disk_that_is_full_or_fills_up_keeps_no_half_backup()
+    public async Task A_full_disk_leaves_no_partial_backup()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
         for (var number = 1; number <= 300; number++)

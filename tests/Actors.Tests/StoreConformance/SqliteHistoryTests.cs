@@ -26,7 +26,7 @@ public sealed class SqliteHistoryTests : IDisposable
     }
 
     [Fact]
-    public async Task An_older_file_is_refused_until_the_restore_is_accepted_and_then_no_id_comes_again()
+    public async Task An_older_file_is_refused_until_accepted_and_then_no_id_is_reused()
     {
         var alice = await FirstDayAsync();
         File.Copy(DatabasePath, _backup, overwrite: true);
@@ -51,7 +51,7 @@ public sealed class SqliteHistoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_that_remember_a_history_that_the_backup_lacks_are_let_in_once_that_restore_is_accepted()
+    public async Task Nodes_ahead_of_the_backup_are_admitted_once_the_restore_is_accepted()
     {
         var alice = await FirstDayAsync();
         File.Copy(DatabasePath, _backup, overwrite: true);
@@ -93,7 +93,7 @@ public sealed class SqliteHistoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Folders_of_one_mailbox_get_values_of_their_own_above_all_that_were_given()
+    public async Task Restored_folders_get_distinct_uidvalidities_above_all_earlier_ones()
     {
         var alice = await FirstDayAsync();
         Execute($"""
@@ -110,7 +110,7 @@ public sealed class SqliteHistoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_store_that_was_left_in_the_midst_is_never_behind_what_is_remembered()
+    public async Task A_crashed_store_is_never_behind_the_position_file()
     {
         var alice = await FirstDayAsync();
         await using (var running = await _engine.OpenAsync(TimeProvider.System))
@@ -141,7 +141,7 @@ public sealed class SqliteHistoryTests : IDisposable
     [InlineData("{}")]
     [InlineData("null")]
     [InlineData("""{"History":"","Node":"","NodeId":1.5}""")]
-    public async Task A_torn_memory_refuses_nothing_and_a_running_node_is_not_restored_under_its_feet(string memory)
+    public async Task A_torn_position_file_is_ignored_and_a_running_node_blocks_a_restore(string memory)
     {
         await FirstDayAsync();
         await File.WriteAllTextAsync(PositionPath, memory, Token);

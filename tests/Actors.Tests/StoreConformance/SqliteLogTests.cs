@@ -28,7 +28,7 @@ public sealed class SqliteLogTests : IDisposable
     public void Dispose() => _engine.Dispose();
 
     [Fact]
-    public async Task The_store_runs_on_a_library_without_the_defect_in_the_reset_of_the_log()
+    public async Task The_SQLite_library_lacks_the_WAL_reset_bug()
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         using var database = Database.Open(DatabasePath, create: false, 64, TimeSpan.FromSeconds(10));
@@ -39,7 +39,7 @@ public sealed class SqliteLogTests : IDisposable
     }
 
     [Fact]
-    public async Task What_was_deleted_is_not_to_be_read_in_the_file_any_more()
+    public async Task Deleted_data_is_not_readable_in_the_file()
     {
         const string Secret = "the secret of a message that nobody has any more";
         var time = new MovedTime();
@@ -75,7 +75,7 @@ public sealed class SqliteLogTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Who_reads_for_long_holds_no_mail_up_and_the_log_is_cut_back_afterwards(bool keepsUp)
+    public async Task A_long_read_blocks_no_mail_and_the_WAL_is_truncated_afterwards(bool keepsUp)
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         var body = store.Bodies.NextId();

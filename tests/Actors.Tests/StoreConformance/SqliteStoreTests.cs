@@ -94,7 +94,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task The_database_is_made_as_the_design_says()
+    public async Task A_new_database_has_the_expected_settings_and_schema_version()
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         await store.AddUserAsync();
@@ -106,7 +106,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Mail_from_before_there_were_quotas_is_counted_when_the_database_is_opened()
+    public async Task Mail_that_predates_quotas_is_counted_during_migration()
     {
         MailboxId mailbox;
         await using (var store = await _engine.OpenAsync(TimeProvider.System))
@@ -184,7 +184,7 @@ public sealed class SqliteStoreTests : IDisposable
         OldSpool.UndoSqliteIndex);
 
     [Fact]
-    public Task A_store_from_before_there_were_hosts_elsewhere_opens_whole() => OldSpool.AssertOpensWholeAsync(
+    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(
         () => _engine.OpenAsync(TimeProvider.System),
         statements =>
         {
@@ -194,7 +194,7 @@ public sealed class SqliteStoreTests : IDisposable
         OldSpool.UndoSqliteIndex);
 
     [Fact]
-    public async Task The_log_starts_anew_while_writing_goes_on()
+    public async Task The_WAL_restarts_under_continuous_writes()
     {
         _engine.Configure = options =>
             options with { CheckpointFromOctets = 256 * 1024, WalOctetsMax = 2 * 1024 * 1024 };
@@ -214,7 +214,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task The_log_is_copied_into_the_database_when_writing_pauses()
+    public async Task The_WAL_is_checkpointed_when_writing_pauses()
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         var body = store.Bodies.NextId();
@@ -228,7 +228,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_full_lane_turns_units_away_and_takes_them_again_when_there_is_room()
+    public async Task A_full_commit_queue_rejects_writes_until_it_has_room()
     {
         _engine.Configure = options => options with { LaneOctetsMax = 10_000 };
         await using var store = await _engine.OpenAsync(TimeProvider.System);
@@ -249,7 +249,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_not_complete_fails_when_the_store_closes_and_what_is_complete_is_committed()
+    public async Task Closing_the_store_commits_complete_write_batches_and_fails_incomplete_ones()
     {
         var store = await _engine.OpenAsync(TimeProvider.System);
         var alice = await store.AddUserAsync();
@@ -319,7 +319,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Pages_that_stay_in_the_file_are_told_as_octets_to_fill_again_also_after_a_start()
+    public async Task Free_pages_are_reported_as_reusable_bytes_even_after_a_restart()
     {
         var time = new MovedTime();
         var store = await _engine.OpenSqliteAsync(time);
@@ -349,7 +349,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_full_disk_fails_units_and_is_got_over_when_there_is_room()
+    public async Task Writes_fail_on_a_full_disk_and_recover_when_there_is_room()
     {
         if (Environment.UserName != "root" || !OperatingSystem.IsLinux())
         {

@@ -12,7 +12,7 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
     private readonly QuietMeters _meters = new();
 
     [Fact]
-    public async Task A_tenant_is_kept_as_it_was_named_and_found_in_any_case()
+    public async Task A_tenant_name_keeps_its_case_and_is_found_case_insensitively()
     {
         const string name = "=HYPERLINK(\"x\") <b>Müller & Söhne</b>";
         Assert.Equal(DirectoryChange.Done, await Store.Tenants.AddAsync(name, new(false, 1L << 40, 3), Token));
@@ -31,7 +31,7 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task What_a_tenant_wants_done_with_mail_that_fails_is_kept()
+    public async Task A_tenants_action_for_mail_that_fails_checks_is_stored()
     {
         await Store.AddUserAsync();
         var demo = (await Store.Tenants.FindAsync("demo", Token))!;
@@ -64,7 +64,7 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Users_of_a_suspended_tenant_are_suspended_until_it_is_not()
+    public async Task Users_of_a_suspended_tenant_are_suspended_until_it_resumes()
     {
         await Store.AddUserAsync();
         await Store.Directory.AddDomainAsync("another", "other.test", Token);
@@ -85,7 +85,7 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_tenant_gets_no_more_users_than_it_may_have()
+    public async Task The_user_limit_of_a_tenant_is_enforced()
     {
         await Store.AddUserAsync();
         await Store.Tenants.ChangeAsync("demo", terms => terms with { UsersMax = 3 }, Token);
@@ -99,7 +99,7 @@ public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Mailboxes_of_a_tenant_share_what_it_may_hold_in_all()
+    public async Task Mailboxes_of_a_tenant_share_its_total_quota()
     {
         var alice = await Store.AddUserAsync();
         var bob = await Store.AddUserAsync("bob");

@@ -15,7 +15,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     private long _number;
 
     [Fact]
-    public async Task Each_mailbox_has_its_own_and_it_is_there_after_a_crash()
+    public async Task The_index_is_per_mailbox_and_survives_a_crash()
     {
         var (alice, bob) = (await Store.AddUserAsync(), await Store.AddUserAsync("bob"));
         var bodies = await DeliverAsync(4, alice, bob);
@@ -33,7 +33,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task It_never_rules_out_a_text_that_matches_while_others_are_added()
+    public async Task The_index_never_excludes_a_match_during_concurrent_additions()
     {
         var seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out var given)
             ? given : Random.Shared.Next();
@@ -88,7 +88,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_large_mailbox_is_answered_whole()
+    public async Task A_search_covers_all_of_a_large_mailbox()
     {
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(5000, alice);
@@ -119,7 +119,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_row_goes_with_the_last_copy_in_its_mailbox_and_with_the_mailbox()
+    public async Task An_index_row_is_deleted_with_the_last_copy_or_with_the_mailbox()
     {
         var (alice, bob) = (await Store.AddUserAsync(), await Store.AddUserAsync("bob"));
         var carol = await Store.AddUserAsync("carol");
@@ -160,7 +160,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_tenant_who_wants_none_has_none_and_others_keep_theirs()
+    public async Task Disabling_the_index_for_one_tenant_does_not_affect_others()
     {
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(600, alice);

@@ -14,7 +14,7 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
     private readonly QuietMeters _meters = new();
 
     [Fact]
-    public async Task What_was_flushed_is_found_by_every_question_after_a_crash()
+    public async Task Flushed_events_are_found_by_every_query_after_a_crash()
     {
         var mailbox = await Store.AddUserAsync();
         await using (var trace = NewTrace())
@@ -64,7 +64,7 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task An_accepted_message_is_found_though_nothing_was_traced_until_long_after_its_octets_are_gone()
+    public async Task An_accepted_message_is_found_without_a_flush_even_after_its_body_is_deleted()
     {
         var mailbox = await Store.AddUserAsync();
         var body = await Store.DeliverAsync(mailbox, 1);
@@ -87,7 +87,7 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Who_is_refused_too_often_pushes_nobody_out()
+    public async Task A_flood_of_refusals_does_not_evict_other_events()
     {
         await using var trace = NewTrace();
         for (var number = 1; number <= 700; number++)
@@ -105,7 +105,7 @@ public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Events_go_by_age_and_by_number_the_oldest_first()
+    public async Task Events_are_deleted_oldest_first_by_age_and_count()
     {
         await using (var trace = NewTrace())
         {

@@ -113,7 +113,7 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-E0005")]
-    public async Task Retention_finds_from_the_levels_what_a_scan_of_all_accounts_finds()
+    public async Task Retention_by_level_finds_the_same_mailboxes_as_a_full_scan()
     {
         int?[] settings = [null, (int)MailboxLimits.None, 3, 20];
         foreach (var (tenantDays, tenant) in new (int?, string)[] { (null, "plain"), (5, "strict") })

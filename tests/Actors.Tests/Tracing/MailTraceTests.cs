@@ -16,7 +16,7 @@ public sealed class MailTraceTests : IDisposable
     public void Dispose() => _meters.Dispose();
 
     [Fact]
-    public void A_message_that_waits_for_its_mailbox_is_said_to_wait_until_it_is_delivered()
+    public void A_spooled_message_is_traced_as_waiting_until_it_is_delivered()
     {
         var store = new KeptTrace();
         using var run = new MailboxRun(trace: store);
@@ -34,7 +34,7 @@ public sealed class MailTraceTests : IDisposable
     }
 
     [Fact]
-    public async Task While_the_store_is_away_so_much_is_kept_and_the_rest_is_dropped()
+    public async Task During_a_store_outage_events_are_buffered_up_to_the_limit()
     {
         var store = new KeptTrace { IsAway = true };
         await using var trace = new MailTrace(

@@ -46,7 +46,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void Every_image_has_a_tag_that_stays_what_it_is()
+    public void Every_image_has_a_pinned_tag()
     {
         var version = XDocument.Parse(Repository.Read("Directory.Build.props")).Descendants("Version").Single().Value;
         foreach (var image in Services.Select(pair => pair.Service["image"].Text()))
@@ -58,7 +58,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void Three_nodes_take_the_configuration_each_under_a_name_of_its_own()
+    public void Three_nodes_accept_the_configuration_with_distinct_names()
     {
         var names = new HashSet<string>();
         foreach (var (name, service) in Nodes)
@@ -100,7 +100,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void What_a_service_names_is_declared_and_what_is_declared_is_used()
+    public void Every_referenced_resource_is_declared_and_every_declared_one_is_used()
     {
         foreach (var section in new[] { "volumes", "networks", "secrets", "configs" })
         {
@@ -218,7 +218,7 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void Postgresql_is_as_durable_as_it_can_be_alone_and_asked_by_tcp_whether_it_is_there()
+    public void Postgresql_has_durable_settings_and_a_tcp_health_check()
     {
         var postgres = File["services"]!["postgres"]!;
         var command = postgres["command"].Items().Select(item => item.Text()).ToList();

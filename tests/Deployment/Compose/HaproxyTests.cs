@@ -9,7 +9,7 @@ public sealed partial class HaproxyTests
     private const string ConfigurationFile = "deploy/haproxy/haproxy.cfg";
 
     [Fact]
-    public async Task Haproxy_takes_its_configuration_without_a_warning()
+    public async Task Haproxy_accepts_its_configuration_without_a_warning()
     {
         var result = await Tool.RunAsync("haproxy", "-c", "-f", ConfigurationFile);
 

@@ -23,7 +23,7 @@ public sealed partial class ImageTests
     }
 
     [Fact]
-    public void What_is_copied_exists_and_is_let_through()
+    public void Copied_paths_exist_and_are_not_excluded_by_dockerignore()
     {
         var ignored = Repository.Read(".dockerignore");
         var sources = All("COPY").Where(text => !text.StartsWith("--from=", StringComparison.Ordinal))
@@ -46,7 +46,7 @@ public sealed partial class ImageTests
     }
 
     [Fact]
-    public void It_runs_as_nobody_special_and_writes_to_volumes_only()
+    public void The_image_runs_unprivileged_and_writes_only_to_volumes()
     {
         var options = ProgramOptions.Load("{}", All("ENV").SelectMany(text => Pair().Matches(text))
             .Select(match => KeyValuePair.Create(match.Groups[1].Value, match.Groups[2].Value)));
@@ -62,7 +62,7 @@ public sealed partial class ImageTests
     }
 
     [Fact]
-    public void It_exposes_every_port_of_the_configurations()
+    public void The_image_exposes_every_configured_port()
     {
         var exposed = Assert.Single(All("EXPOSE")).Split(' ').Order();
         var ports = ComposeNode.Options().Ports().Values

@@ -67,7 +67,7 @@ public sealed class RunningNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_health_check_of_the_image_tells_ready_from_not_ready_and_from_nobody()
+    public async Task The_health_check_distinguishes_ready_not_ready_and_unreachable()
     {
         var port = Port.ToString(CultureInfo.InvariantCulture);
         Assert.Equal(0, (await Tool.RunAsync("bash", "deploy/docker/healthcheck", "/health/ready", port)).ExitCode);

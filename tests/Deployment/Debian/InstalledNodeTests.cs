@@ -18,7 +18,7 @@ public sealed partial class InstalledNodeTests
         .Select(port => port.ToString(CultureInfo.InvariantCulture));
 
     [Fact]
-    public void It_opens_the_ports_that_mail_programs_look_for()
+    public void The_installed_node_opens_the_standard_mail_ports()
     {
         var mail = Options.Ports().Where(pair => pair.Key != "http").OrderBy(pair => pair.Value)
             .Select(pair => (pair.Key, pair.Value));
@@ -31,7 +31,7 @@ public sealed partial class InstalledNodeTests
     }
 
     [Fact]
-    public void The_port_that_begins_with_tls_is_the_one_whose_name_ends_in_s() => Assert.All(
+    public void Implicit_tls_listeners_have_names_that_end_in_s() => Assert.All(
         Options.Smtp.Bindings.Select(binding => (binding.Name, binding.Tls))
             .Concat(Options.Pop3.Bindings.Concat(Options.Imap.Bindings).Select(binding => (binding.Name, binding.Tls))),
         binding => Assert.Equal(
@@ -40,7 +40,7 @@ public sealed partial class InstalledNodeTests
     [Theory]
     [InlineData("deploy/debian/mailcluster.service", "Ports ", " without being root")]
     [InlineData("docs/install.md", "It listens on", ". Other mail servers")]
-    public void Who_reads_about_the_ports_finds_each(string file, string from, string to)
+    public void Every_port_is_documented(string file, string from, string to)
     {
         var text = Repository.Read(file);
         var start = text.IndexOf(from, StringComparison.Ordinal);

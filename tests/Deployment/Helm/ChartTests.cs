@@ -38,7 +38,7 @@ public sealed partial class ChartTests
     [Theory]
     [InlineData("prod", Prod)]
     [InlineData("dev", Dev)]
-    public async Task It_gives_the_objects_of_the_overlay(string overlay, string values)
+    public async Task The_chart_renders_the_objects_of_the_overlay(string overlay, string values)
     {
         var expected = (await Manifests.OfOverlayAsync(overlay)).Objects
             .Where(item => item["kind"].Text() != "Namespace");
@@ -47,7 +47,7 @@ public sealed partial class ChartTests
     }
 
     [Fact]
-    public async Task It_gives_the_settings_and_ports_of_the_components()
+    public async Task The_chart_renders_the_settings_and_ports_of_the_components()
     {
         var expected = new Manifests(await Kustomization.BuildAsync("tests/Deployment/Kubernetes/AllComponents"));
         var theirs = expected.Options("fd00::5");
@@ -74,7 +74,7 @@ public sealed partial class ChartTests
     [Theory]
     [InlineData("PodMonitor", "pods")]
     [InlineData("ServiceMonitor", "service")]
-    public async Task It_gives_the_monitor_that_the_operator_of_prometheus_takes(string kind, string folder)
+    public async Task The_chart_renders_a_valid_Prometheus_operator_monitor(string kind, string folder)
     {
         var expected = await Kustomization.BuildAsync($"k8s/monitoring/{folder}");
         var all = (await Chart.RenderAsync($"monitoring: {{ monitor: {kind}, labels: {{ release: prometheus }} }}"))

@@ -130,7 +130,7 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task The_network_policy_opens_the_mail_ports_to_all_and_the_others_to_whom_they_are_for(string name)
+    public async Task The_network_policy_opens_mail_ports_to_all_and_restricts_the_others(string name)
     {
         var overlay = await Manifests.OfOverlayAsync(name);
         var spec = Assert.Single(overlay.Of("NetworkPolicy"))["spec"]!;
@@ -150,7 +150,7 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task What_is_mounted_is_there_and_what_the_configuration_names_is_mounted(string name)
+    public async Task Mounted_volumes_exist_and_configured_paths_are_mounted(string name)
     {
         var overlay = await Manifests.OfOverlayAsync(name);
         var volumes = overlay.Pod["volumes"].Items().ToDictionary(volume => volume["name"].Text());
@@ -176,7 +176,7 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task The_pod_is_given_longer_to_end_than_it_drains(string name)
+    public async Task The_termination_grace_period_exceeds_the_drain_timeout(string name)
     {
         var overlay = await Manifests.OfOverlayAsync(name);
         var options = ProgramOptions.Load(overlay.Configuration, overlay.Environment());
@@ -192,7 +192,7 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task The_pod_asks_for_nothing_that_the_restricted_profile_refuses(string name)
+    public async Task The_pod_satisfies_the_restricted_security_profile(string name)
     {
         var overlay = await Manifests.OfOverlayAsync(name);
         var pod = overlay.Pod["securityContext"]!;

@@ -35,7 +35,7 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
-    public async Task Every_expression_of_the_dashboard_is_one_that_prometheus_reads()
+    public async Task Every_dashboard_expression_is_valid_PromQL()
     {
         var rules = PanelExpressions
             .Select(text => text.Replace("$__rate_interval", "5m", StringComparison.Ordinal)
@@ -69,7 +69,7 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
-    public void Every_label_that_a_panel_or_an_alert_names_is_one_that_the_program_gives()
+    public void Every_label_in_a_panel_or_an_alert_is_exported()
     {
         var given = ProgramMetrics.Labels();
         var named = PanelExpressions.Concat(AlertExpressions).SelectMany(text => Grouping().Matches(text)
@@ -82,12 +82,12 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
-    public void A_counter_is_only_ever_looked_at_as_a_rate() => Assert.All(
+    public void Counters_are_queried_only_as_rates() => Assert.All(
         PanelExpressions.Concat(AlertExpressions).SelectMany(text => Counter().Matches(text)),
         match => Assert.Matches("(rate|increase)\\($", match.Groups[1].Value));
 
     [Fact]
-    public void Panels_have_their_own_ids_and_places_and_the_source_that_is_chosen()
+    public void Panels_have_unique_ids_and_positions_and_use_the_selected_data_source()
     {
         var all = Dashboard["panels"].Items().ToList();
         Assert.Equal(all.Count, all.Select(panel => panel["id"]!.GetValue<int>()).Distinct().Count());

@@ -14,7 +14,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_domain_a_user_and_an_alias_live_from_post_to_delete()
+    public async Task A_domain_a_user_and_an_alias_can_be_created_read_and_deleted()
     {
         using var client = node.Client();
 
@@ -90,7 +90,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("aliases", """{"address":"sales-*@x.test","targets":["b@x.test"]}""", 400)]
     [InlineData("aliases", """{"address":"a@x.test","targets":["b*@x.test"]}""", 400)]
     [InlineData("users", """{"address":"*@x.test","password":"x"}""", 400)]
-    public async Task What_is_not_valid_is_refused_with_problem_details(string path, string body, int status)
+    public async Task Invalid_input_is_refused_with_problem_details(string path, string body, int status)
     {
         using var client = node.Client();
 
@@ -101,7 +101,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task What_is_there_already_is_a_conflict()
+    public async Task Creating_an_existing_object_is_a_conflict()
     {
         using var client = node.Client();
         await Post(client, "domains", new { name = "twice.test" });
@@ -128,7 +128,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("DELETE", "/admin/v1/users/no@no.test")]
     [InlineData("DELETE", "/admin/v1/aliases/no@no.test")]
     [InlineData("GET", "/admin/v1/nothing")]
-    public async Task What_is_not_there_is_not_found(string method, string path)
+    public async Task A_missing_object_returns_not_found(string method, string path)
     {
         using var client = node.Client();
 
@@ -171,7 +171,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("Bearer")]
     [InlineData("Bearer wrong")]
     [InlineData("Basic YTpi")]
-    public async Task Without_the_token_nothing_is_told_and_a_challenge_is_sent(string? authorization)
+    public async Task A_request_without_a_token_gets_only_a_challenge(string? authorization)
     {
         using var client = new HttpClient { BaseAddress = node.Url };
         foreach (var endpoint in await AdminRoutesAsync())
@@ -193,7 +193,7 @@ public sealed class AdminApiTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public void The_token_file_is_its_owners_alone_and_holds_32_octets()
+    public void The_token_file_is_private_and_holds_32_bytes()
     {
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(node.TokenFile));
         Assert.Matches("^[0-9a-f]{64}\n$", File.ReadAllText(node.TokenFile));

@@ -35,7 +35,7 @@ public sealed class MessageEndpointTests(RunningNode node) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task What_came_before_is_known_and_not_stored_again()
+    public async Task A_repeated_upload_is_recognized_and_not_stored_again()
     {
         using var client = node.Client();
         await AddUserAsync(client, "again.test");
@@ -74,7 +74,7 @@ public sealed class MessageEndpointTests(RunningNode node) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task A_request_that_is_no_upload_is_refused()
+    public async Task A_malformed_upload_request_is_refused()
     {
         using var client = node.Client();
         await AddUserAsync(client, "wrong.test");
@@ -97,7 +97,7 @@ public sealed class MessageEndpointTests(RunningNode node) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task Too_many_uploads_at_once_are_told_to_wait()
+    public async Task Uploads_above_the_concurrency_limit_are_asked_to_retry()
     {
         using var client = node.Client();
         await AddUserAsync(client, "busy.test");

@@ -48,7 +48,7 @@ public sealed class AcmeSettingsTests : IDisposable
     [InlineData("-_8", "utf-8")]
     [InlineData("+/8=\r\n", "utf-8")]
     [InlineData(" -_8\n", "utf-16")]
-    public void The_external_account_key_is_read_as_people_save_it(string text, string encoding)
+    public void The_external_account_key_is_read_in_common_file_formats(string text, string encoding)
     {
         var file = Path.Combine(_folder.FullName, "key");
         File.WriteAllText(file, text, Encoding.GetEncoding(encoding));

@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Tests.Cli;
 public sealed class CommandReferenceTests
 {
     [Fact]
-    public async Task The_page_is_what_the_program_prints() =>
+    public async Task The_command_reference_matches_the_generated_text() =>
         GeneratedDocument.AssertIs("commands.md", (await CommandRun.AsPersonAsync(null, "docs", "commands")).Output);
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task A_password_that_is_made_up_is_shown_and_right()
+    public async Task A_generated_password_is_shown_and_works()
     {
         await Run("domain", "add", "made.test");
         var said = (await Run("user", "add", "ann@made.test")).Output;
@@ -150,7 +150,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task Without_a_node_it_says_so()
+    public async Task An_unreachable_node_is_reported()
     {
         var result =
             await RunAsync("", ["domain", "list", "--url", "http://127.0.0.1:1", "--token-file", node.TokenFile]);
@@ -161,7 +161,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task A_wrong_token_is_told_from_a_missing_node()
+    public async Task A_wrong_token_is_distinguished_from_a_missing_node()
     {
         var file = Path.GetTempFileName();
         await File.WriteAllTextAsync(file, "wrong", Cancelled);
@@ -188,7 +188,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task Check_config_says_what_is_wrong_and_what_is_not_in_force()
+    public async Task Check_config_reports_errors_and_inactive_settings()
     {
         var file = Path.GetTempFileName();
         await File.WriteAllTextAsync(file, """{"MailCluster":{"Pop3":{"MaxCommandSize":9}}}""", Cancelled);
@@ -227,7 +227,7 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Matches("^[0-9]+\\.[0-9]+\\.[0-9]+.*\n$", (await RunAsync("", ["version"])).Output);
 
     [Fact]
-    public async Task A_defect_is_told_with_all_that_is_known_of_it_and_has_an_exit_code_of_its_own()
+    public async Task An_internal_error_prints_its_details_and_has_its_own_exit_code()
     {
         using var error = new StringWriter();
         var output = new Broken();

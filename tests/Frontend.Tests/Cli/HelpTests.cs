@@ -17,7 +17,7 @@ public sealed class HelpTests
     /// <summary>A new command must call SetExamples.</summary>
     [Theory]
     [MemberData(nameof(Commands))]
-    public async Task Help_ends_with_examples_that_are_right(string path)
+    public async Task Help_ends_with_valid_examples(string path)
     {
         var help = (await CommandRun.AsPersonAsync(null, [.. path.Split(' '), "--help"])).Output;
 
@@ -59,7 +59,7 @@ public sealed class HelpTests
     [InlineData("mailcluster user pas", "passwd")]
     [InlineData("mailcluster user passwd --pass", "--password-stdin")]
     [InlineData("mailcluster completion z", "zsh")]
-    public async Task The_program_knows_what_may_come_next(string line, string word)
+    public async Task Completion_suggests_the_next_arguments(string line, string word)
     {
         var suggested = await CommandRun.AsPersonAsync(null, $"[suggest:{line.Length}]", line);
 

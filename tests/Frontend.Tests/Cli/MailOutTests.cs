@@ -64,7 +64,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Keys_sign_as_soon_as_their_published_records_are_found_and_another_host_agrees()
+    public async Task Keys_sign_once_published_and_a_remote_server_verifies_the_signature()
     {
         await AddUsersAsync(nodes.Near, "signed.test", "ann");
         await AddUsersAsync(nodes.Far, "far.test", "reader");
@@ -96,7 +96,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
     }
 
     [Fact]
-    public async Task Two_letters_to_a_user_who_is_away_get_one_reply_which_leaves_as_mail_of_the_customer()
+    public async Task Two_messages_get_one_automatic_reply_which_is_sent_under_the_tenant()
     {
         await AddUsersAsync(nodes.Near, "away.test", "ann");
         await AddUsersAsync(nodes.Far, "far.test", "first", "twice");
@@ -129,7 +129,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
     }
 
     [Fact]
-    public async Task A_family_of_addresses_can_be_left_out()
+    public async Task An_IP_address_family_can_be_disabled()
     {
         var route = await nodes.Near.Node.Services.GetRequiredService<IRouteFinder>()
             .FindAsync(new QueueKey("far.test", default), Cancelled);

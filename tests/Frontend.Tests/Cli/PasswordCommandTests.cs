@@ -13,7 +13,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_hash_is_taken_and_named_until_the_user_has_logged_in()
+    public async Task An_imported_hash_is_accepted_and_shown_until_the_first_login()
     {
         await Run("domain", "add", "hash.test");
         var added = await Run("user", "add", "ann@hash.test", "--hash", Hash);
@@ -31,7 +31,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task A_hash_that_is_not_taken_is_refused_with_those_that_are()
+    public async Task An_unsupported_hash_is_refused_with_the_supported_schemes()
     {
         await Run("domain", "add", "bad.test");
 
@@ -165,7 +165,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
     [InlineData("y\n", true)]
     [InlineData("\n", false)]
     [InlineData("", false)]
-    public async Task A_person_is_asked_before_a_user_is_gone(string typed, bool isGone)
+    public async Task Removing_a_user_asks_for_confirmation(string typed, bool isGone)
     {
         await Run("domain", "add", "ask.test");
         await Run("user", "add", "ann@ask.test", "--password", "x");
@@ -183,7 +183,7 @@ public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<Runni
     }
 
     [Fact]
-    public async Task Who_would_go_with_a_domain_is_shown_first()
+    public async Task Removing_a_domain_first_lists_its_users()
     {
         await Run("domain", "add", "dry.test");
         await Run("user", "add", "ann@dry.test", "--password", "x");

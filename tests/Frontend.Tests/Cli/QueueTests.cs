@@ -14,7 +14,7 @@ public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task What_waits_is_listed_shown_and_delivered_when_it_is_asked_for()
+    public async Task Queued_mail_is_listed_shown_and_retried_on_request()
     {
         var mailbox = await AddUserAsync("queue.test");
         SpoolId[] ids =
@@ -77,7 +77,8 @@ public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("GET", "queue?mailbox=nobody@no.test", HttpStatusCode.NotFound)]
     [InlineData("GET", "queue?after=x", HttpStatusCode.BadRequest)]
     [InlineData("GET", "queue?limit=0", HttpStatusCode.BadRequest)]
-    public async Task What_is_not_there_or_not_valid_is_refused(string method, string path, HttpStatusCode expected)
+    public async Task Missing_objects_and_invalid_values_are_refused(
+        string method, string path, HttpStatusCode expected)
     {
         using var client = node.Client();
         using var answer = await client.SendAsync(new(new HttpMethod(method), $"/admin/v1/{path}"), Cancelled);

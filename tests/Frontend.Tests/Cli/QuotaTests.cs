@@ -55,7 +55,7 @@ public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("domains/limits.test", "{\"retention\":\"36501\"}", HttpStatusCode.BadRequest)]
     [InlineData("domains/limits.test", "{\"retention\":\"36500\"}", HttpStatusCode.NoContent)]
     [InlineData("domains/limits.test", "{\"quota\":\"1\"}", HttpStatusCode.BadRequest)]
-    public async Task What_is_not_there_or_not_valid_is_refused(string path, string body, HttpStatusCode expected)
+    public async Task Missing_objects_and_invalid_values_are_refused(string path, string body, HttpStatusCode expected)
     {
         await AddUserAsync("limits", "limits.test");
         using var client = node.Client();

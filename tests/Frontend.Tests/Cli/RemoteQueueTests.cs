@@ -18,7 +18,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task All_filters_of_a_list_hold_together()
+    public async Task List_filters_are_combined_with_AND()
     {
         var held = await SpoolAsync("one.test", "ann@filters.test", SpoolMarks.HeldByLimit);
         var other = await SpoolAsync("two.test", "ann@filters.test", SpoolMarks.HeldByOperator);
@@ -38,7 +38,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     [InlineData("remove", ".")]
     [InlineData("release", ".")]
     [InlineData("remove", "")]
-    public async Task A_command_that_names_nothing_changes_nothing(params string[] words)
+    public async Task A_command_without_a_selection_changes_nothing(params string[] words)
     {
         var row = await SpoolAsync("named.test", "ann@named.test", SpoolMarks.HeldByLimit);
 
@@ -52,7 +52,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     [InlineData("release?recipient=to@a.test")]
     [InlineData("remove?user=")]
     [InlineData("retry?domain=a.test")]
-    public async Task A_filter_that_a_change_does_not_have_is_refused(string path)
+    public async Task An_unsupported_filter_on_a_change_is_refused(string path)
     {
         using var client = node.Client();
         using var answer = await client.PostAsync($"/admin/v1/queue/{path}", null, Cancelled);
@@ -60,7 +60,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     }
 
     [Fact]
-    public async Task What_is_held_of_one_user_is_removed_and_nothing_else()
+    public async Task Removing_one_users_held_mail_leaves_other_mail()
     {
         await SpoolAsync("removed.test", "ann@removed.test", SpoolMarks.HeldByLimit);
         var free = await SpoolAsync("removed.test", "ann@removed.test");
@@ -92,7 +92,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     }
 
     [Fact]
-    public async Task The_hosts_of_a_domain_are_not_blamed_for_mail_that_is_held_or_has_a_route_of_its_own()
+    public async Task Held_or_separately_routed_mail_does_not_show_the_domains_failure()
     {
         var waiting = await SpoolAsync("routed.test", "ann@a.test");
         var held = await SpoolAsync("routed.test", "ann@a.test", SpoolMarks.HeldByOperator);
@@ -106,7 +106,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     }
 
     [Fact]
-    public async Task A_dry_run_does_not_count_what_is_held()
+    public async Task A_dry_run_does_not_count_held_mail()
     {
         var row = await SpoolAsync("dry.test", "ann@a.test", SpoolMarks.HeldByOperator);
 
@@ -116,7 +116,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     }
 
     [Fact]
-    public async Task Junk_that_is_held_is_called_so()
+    public async Task Held_junk_is_labelled_as_junk()
     {
         var row = await SpoolAsync("junk.test", null, SpoolMarks.HeldByOperator, traits: MessageTraits.Junk);
 

@@ -30,7 +30,7 @@ public sealed class ServeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_lines_of_the_demo_send_and_read_a_message_and_stay_the_same()
+    public async Task The_demo_commands_send_and_read_a_message_and_are_stable()
     {
         string[] lines;
         await using (var first = await StartAsync("--data", Data, "--demo"))
@@ -130,7 +130,7 @@ public sealed class ServeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_that_is_none_is_named()
+    public async Task An_invalid_certificate_is_reported()
     {
         var certificate = Path.Combine(_directory.FullName, "cert.pem");
         await File.WriteAllTextAsync(certificate, "no certificate", Cancelled);
@@ -160,7 +160,7 @@ public sealed class ServeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_wrong_configuration_makes_nothing()
+    public async Task An_invalid_configuration_creates_no_files()
     {
         var config = Path.Combine(_directory.FullName, "wrong.json");
         await File.WriteAllTextAsync(config, """{"MailCluster":{"Foo":1}}""", Cancelled);

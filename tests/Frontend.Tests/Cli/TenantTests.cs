@@ -27,7 +27,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task A_tenant_goes_when_its_domains_have_gone()
+    public async Task A_tenant_can_be_removed_after_its_domains()
     {
         await DoneAsync("domain", "add", "leaving.test", "--tenant", "leaving");
         await RefusedAsync("has domains; remove them first", "tenant", "remove", "leaving");
@@ -37,7 +37,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task A_user_too_many_is_refused_and_says_why()
+    public async Task A_user_above_the_limit_is_refused_with_the_reason()
     {
         await DoneAsync("domain", "add", "small.test", "--tenant", "small");
         await DoneAsync("tenant", "set", "small", "--max-users", "1");
@@ -48,7 +48,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task What_a_customer_wants_done_with_mail_that_fails_is_set_and_shown()
+    public async Task A_tenants_action_for_mail_that_fails_checks_is_set_and_shown()
     {
         await DoneAsync("tenant", "add", "strict", "--dmarc", "refuse");
         Assert.Contains("DMARC\trefuse\n", await DoneAsync("tenant", "show", "strict"), StringComparison.Ordinal);
@@ -59,7 +59,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task Whether_words_are_kept_for_searches_is_set_and_shown()
+    public async Task The_full_text_index_setting_is_set_and_shown()
     {
         await DoneAsync("tenant", "add", "plain");
         Assert.Contains("Search index\ton\n", await DoneAsync("tenant", "show", "plain"), StringComparison.Ordinal);
@@ -82,7 +82,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("\"id\" is not valid", "trace", "--id", "no-number")]
     [InlineData("\"id\" is not valid", "trace", "--id", "FFFFFFFFFFFFFFFFFF")]
     [InlineData("\"event\" is not valid", "trace", "--event", "lost")]
-    public async Task What_cannot_be_done_is_refused_with_the_value(string said, params string[] words)
+    public async Task An_impossible_change_is_refused_with_the_value(string said, params string[] words)
     {
         _ = await RunAsync("tenant", "add", "demo2");
         await RefusedAsync(said, words);
@@ -97,7 +97,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("tenant", "set", "a")]
     [InlineData("tenant", "set", "a", "--dmarc", "reject")]
     [InlineData("tenant", "set", "a", "--search-index", "yes")]
-    public async Task What_cannot_be_meant_is_a_fault_of_the_command_line(params string[] words) =>
+    public async Task Invalid_arguments_are_a_usage_error(params string[] words) =>
         Assert.Equal(ExitCode.Usage, (await RunAsync(words)).Code);
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("", null)]
     [InlineData("99999999d", null)]
     [InlineData("-1d", null)]
-    public void A_time_is_a_date_or_how_long_ago(string text, string? expected)
+    public void A_time_is_a_date_or_a_relative_duration(string text, string? expected)
     {
         var now = new DateTimeOffset(2026, 12, 18, 9, 30, 0, TimeSpan.Zero);
         Assert.Equal(expected is not null, TimeText.TryParse(text, now, out var time));

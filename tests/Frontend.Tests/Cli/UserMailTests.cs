@@ -61,7 +61,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("ann", """{"subject":"a"}""", HttpStatusCode.BadRequest)]
     [InlineData("nobody", """{"text":"a"}""", HttpStatusCode.NotFound)]
     [InlineData("ann", """{"text":"a\r\nb"}""", HttpStatusCode.NoContent)]
-    public async Task A_reply_that_is_no_text_is_refused(string user, string body, HttpStatusCode expected)
+    public async Task A_reply_with_invalid_text_is_refused(string user, string body, HttpStatusCode expected)
     {
         await AddUsersAsync();
         using var client = node.Client();
@@ -112,7 +112,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task Where_mail_would_not_arrive_is_said()
+    public async Task An_undeliverable_forwarding_target_causes_a_warning()
     {
         await AddUsersAsync();
         await DoneAsync("user", "forward", Bob, Ann);
@@ -122,7 +122,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task The_forwarding_goes_with_its_user_who_can_come_back()
+    public async Task Forwarding_is_removed_with_its_user_who_can_be_restored()
     {
         await AddUsersAsync();
         await DoneAsync("user", "forward", Ann, Bob);
@@ -138,7 +138,7 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("The list of targets is not valid", "ann@{0}")]
     [InlineData("The target nobody is not valid", "nobody")]
     [InlineData("The target *@x.test is not valid", "*@x.test")]
-    public async Task What_is_no_address_is_no_target(string said, string target)
+    public async Task An_invalid_address_is_refused_as_a_target(string said, string target)
     {
         await AddUsersAsync();
         await RefusedAsync(said, "user", "forward", Ann, string.Format(null, target, _domain));
@@ -150,13 +150,13 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("user", "reply", "a@b.test", "--text", "x", "--until", "2h")]
     [InlineData("user", "forward", "a@b.test", "--keep")]
     [InlineData("user", "forward", "a@b.test", "c@d.test", "--off")]
-    public async Task What_cannot_be_meant_is_a_fault_of_the_command_line(params string[] words) =>
+    public async Task Invalid_arguments_are_a_usage_error(params string[] words) =>
         Assert.Equal(ExitCode.Usage, (await CommandRun.ToAsync(node, words)).Code);
 
     [Theory]
     [InlineData("reply")]
     [InlineData("forward")]
-    public async Task A_user_who_is_not_there_is_named(string command)
+    public async Task A_missing_user_is_reported(string command)
     {
         await RefusedAsync($"There is no user {Ann}.", "user", command, Ann);
         await RefusedAsync($"There is no user {Ann}.", "user", command, Ann, "--off");

@@ -39,7 +39,7 @@ public sealed class LinkContractTests
 
     /// <summary>A peer must not be able to create an object or actor by naming its type.</summary>
     [Fact]
-    public async Task Nothing_is_made_of_a_type_that_a_peer_names()
+    public async Task A_type_named_by_a_peer_is_never_instantiated()
     {
         await using var host = await LinkHost.StartAsync(1);
         (int Serializer, string Manifest)[] attempts =

@@ -35,7 +35,7 @@ public sealed class LinkHandshakeTests
     }
 
     [Fact]
-    public async Task Neighbouring_versions_link_in_the_older()
+    public async Task Adjacent_versions_negotiate_the_older_protocol()
     {
         await using var one = await LinkHost.StartAsync(1, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager, newest: 4);
@@ -71,7 +71,7 @@ public sealed class LinkHandshakeTests
     }
 
     [Fact]
-    public async Task The_wrong_node_at_an_address_is_not_taken()
+    public async Task An_unexpected_node_at_an_address_is_refused()
     {
         await using var three = await LinkHost.StartAsync(3, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager);
@@ -82,7 +82,7 @@ public sealed class LinkHandshakeTests
     }
 
     [Fact]
-    public async Task An_address_nobody_can_reach_is_told_with_its_remedy_and_makes_no_half_of_a_link()
+    public async Task An_unreachable_address_is_logged_with_advice_and_leaves_no_half_open_link()
     {
         // Node one can reach node two, but node two cannot connect back.
         await using var one = await LinkHost.StartAsync(
@@ -99,7 +99,7 @@ public sealed class LinkHandshakeTests
     }
 
     [Fact]
-    public async Task Strangers_on_the_port_make_no_flood_of_lines_and_the_link_stands()
+    public async Task Unknown_clients_on_the_port_neither_flood_the_log_nor_break_the_link()
     {
         await using var one = await LinkHost.StartAsync(1, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager);

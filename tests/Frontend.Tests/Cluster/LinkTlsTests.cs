@@ -24,7 +24,7 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_nodes_of_one_authority_link_and_renewed_files_serve_the_next_links()
+    public async Task Nodes_with_the_same_CA_link_and_new_links_use_renewed_files()
     {
         var files = _authority.Issue("one");
         await using var one = await LinkHost.StartAsync(1, options: Tls(files));
@@ -44,7 +44,7 @@ public sealed class LinkTlsTests : IDisposable
     [Theory]
     [InlineData(false, "certificate_untrusted")]
     [InlineData(true, "certificate_expired")]
-    public async Task A_peer_whose_certificate_is_not_valid_is_refused_on_both_ways_and_told_why(
+    public async Task An_invalid_peer_certificate_is_refused_in_both_directions_with_the_reason(
         bool isExpired, string reason)
     {
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
@@ -94,7 +94,7 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_without_a_certificate_gets_no_octet()
+    public async Task A_client_without_a_certificate_gets_no_data()
     {
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
         using var client = new TcpClient();

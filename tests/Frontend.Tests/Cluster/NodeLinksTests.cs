@@ -77,7 +77,7 @@ public sealed class NodeLinksTests
     }
 
     [Fact]
-    public async Task A_peer_that_says_nothing_any_more_is_dropped_and_linked_again_when_it_does()
+    public async Task An_unresponsive_peer_is_dropped_and_relinked_when_it_responds()
     {
         var port = LinkHost.FreePort();
         await using var cable = new Cable(port);
@@ -116,7 +116,7 @@ public sealed class NodeLinksTests
     }
 
     [Fact]
-    public async Task A_peer_that_is_not_expected_any_more_is_told_so()
+    public async Task A_peer_that_is_no_longer_a_member_is_notified()
     {
         await using var one = await LinkHost.StartAsync(1);
         await using var two = await LinkHost.StartAsync(2);
@@ -161,7 +161,7 @@ public sealed class NodeLinksTests
     }
 
     [Fact]
-    public async Task A_node_that_ends_says_goodbye_on_its_links()
+    public async Task A_stopping_node_notifies_its_peers()
     {
         await using var two = await LinkHost.StartAsync(2);
         var one = await LinkHost.StartAsync(1);

@@ -56,7 +56,7 @@ public sealed class ShardPlacementTests
 
     /// <summary>The unit is one Akka shard, which is <see cref="ShardGroup.Size"/> rows of the table.</summary>
     [Fact]
-    public async Task Takers_differ_by_one_at_most_and_everything_has_one()
+    public async Task Every_shard_is_placed_and_node_loads_differ_by_at_most_one()
     {
         await using var nodes = new Nodes();
         await nodes.StartAsync(members: 3, outsiders: 0);

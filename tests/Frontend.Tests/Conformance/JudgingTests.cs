@@ -13,7 +13,7 @@ public sealed class JudgingTests
 
     [Theory]
     [MemberData(nameof(Ids))]
-    public async Task With_a_target_alone_a_probe_says_what_it_lacks_or_what_it_saw(string id)
+    public async Task With_only_a_target_each_probe_reports_a_result_or_a_missing_option(string id)
     {
         await using var smtp = new StandInSmtp(new Dictionary<string, string>());
 
@@ -76,7 +76,7 @@ public sealed class JudgingTests
     [InlineData("Unknown check id: OXSMTP-EV-99", "--target", "127.0.0.1:1", "--only", "OXSMTP-EV-99")]
     [InlineData("--target: \"mx\" is not host:port.", "--target", "mx")]
     [InlineData("--tarpit: 0 to 86400 seconds", "--target", "127.0.0.1:1", "--tarpit", "-1")]
-    public async Task A_wrong_command_line_is_told_from_a_verdict(string message, params string[] arguments)
+    public async Task A_usage_error_is_distinguished_from_a_verdict(string message, params string[] arguments)
     {
         var (code, _, error) = await RunAsync(arguments);
 

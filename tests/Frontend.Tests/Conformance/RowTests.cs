@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Tests.Conformance;
 public sealed partial class RowTests
 {
     [Fact]
-    public void Every_requirement_is_a_row_and_no_other()
+    public void Rows_and_requirements_match_one_to_one()
     {
         var document = File.ReadAllText(
             Path.Combine(RepositoryRoot.Find(), "tests", "Conformance", "requirements.md"));
@@ -32,7 +32,7 @@ public sealed partial class RowTests
     [InlineData("mx.example.test:25", "mx.example.test", 25)]
     [InlineData("[::1]:2525", "::1", 2525)]
     [InlineData("127.0.0.1:65535", "127.0.0.1", 65535)]
-    public void A_place_is_host_and_port(string text, string host, int port)
+    public void An_endpoint_is_parsed_as_host_and_port(string text, string host, int port)
     {
         Assert.Equal(new Place(host, port), Place.Parse(text));
         Assert.Equal(text, Place.Parse(text)!.ToString());
@@ -44,7 +44,7 @@ public sealed partial class RowTests
     [InlineData("mx:0")]
     [InlineData("mx:65536")]
     [InlineData("::1:25")]
-    public void What_is_no_place_is_refused(string text) => Assert.Null(Place.Parse(text));
+    public void An_invalid_endpoint_is_refused(string text) => Assert.Null(Place.Parse(text));
 
     [GeneratedRegex(@"^\| ((?:OXSMTP|STANXPOP3|EX07|OFFINT|SUPP)-\S+) \|", RegexOptions.Multiline)]
     private static partial Regex RowId();

@@ -94,7 +94,7 @@ public sealed class SyncPlanTests
     }
 
     [Fact]
-    public void The_last_free_place_goes_to_an_enabled_user()
+    public void The_last_free_user_slot_goes_to_an_enabled_user()
     {
         _usersLeft = 1;
         _directory.Users.Add(new("a", "cn=a", ["ann@x.test"]) { IsDisabled = true });

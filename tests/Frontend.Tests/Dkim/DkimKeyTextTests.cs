@@ -49,7 +49,7 @@ public sealed class DkimKeyTextTests
     }
 
     [Fact]
-    public void Anything_else_is_refused_with_its_cause()
+    public void An_unsupported_key_is_refused_with_its_cause()
     {
         using var curve = ECDsa.Create();
         using var small = RSA.Create(512);

@@ -31,7 +31,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
     public void Dispose() => _clock.Dispose();
 
     [Fact]
-    public async Task A_connection_that_expires_while_a_message_is_accepted_is_hurried_and_not_cut()
+    public async Task A_connection_that_expires_during_acceptance_skips_the_delivery_wait()
     {
         await BeginCommitAsync();
         Assert.False(_binding.Hurry.IsCancellationRequested);
@@ -43,7 +43,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
     }
 
     [Fact]
-    public void The_last_line_has_its_own_time_counted_from_the_answer()
+    public void The_timeout_for_the_last_line_starts_at_the_reply()
     {
         var clocks = new ConnectionClocks(0, Whole) { InactivityTimeout = TimeSpan.FromHours(1) };
         clocks.BeginCommit();
@@ -57,7 +57,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
     }
 
     [Fact]
-    public async Task A_drain_hurries_this_message_and_the_next()
+    public async Task A_drain_skips_the_delivery_wait_for_current_and_later_messages()
     {
         await BeginCommitAsync();
         var first = _binding.Hurry;

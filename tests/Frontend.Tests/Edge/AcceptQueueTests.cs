@@ -47,7 +47,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task While_turns_are_late_connections_wait_and_users_go_before_strangers()
+    public async Task Under_load_connections_are_queued_with_users_before_gateway_clients()
     {
         await using var strangers = Listen(isForStrangers: true);
         await using var users = Listen(isForStrangers: false);
@@ -77,7 +77,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task Those_that_wait_long_are_why_new_ones_are_turned_away_strangers_first()
+    public async Task Long_waits_shed_new_connections_starting_with_gateway_clients()
     {
         await using var strangers = Listen(isForStrangers: true);
         await using var users = Listen(isForStrangers: false);
@@ -105,7 +105,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_listener_that_accepts_no_more_lets_in_who_waits_for_it()
+    public async Task A_closing_listener_admits_its_queued_connections()
     {
         await using var listener = Listen(isForStrangers: true);
         await using var other = Listen(isForStrangers: true);
@@ -126,7 +126,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_turn_that_never_comes_is_not_waited_for()
+    public async Task A_connection_that_is_never_served_does_not_block_the_queue()
     {
         await using var listener = Listen(isForStrangers: false);
         await BeLateAsync(listener);

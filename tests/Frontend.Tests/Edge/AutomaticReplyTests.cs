@@ -12,7 +12,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 public sealed class AutomaticReplyTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Fact]
-    public async Task Who_writes_is_answered_and_who_seems_to_have_sent_junk_is_not()
+    public async Task Normal_mail_gets_an_automatic_reply_and_junk_does_not()
     {
         var stop = TestContext.Current.CancellationToken;
         var directory = node.Node.Store.Directory;

@@ -14,7 +14,7 @@ public sealed class BodySpoolTests
 {
     /// <summary>If the buffer were reused, a late commit would store another session's data.</summary>
     [Fact]
-    public void The_head_of_a_message_whose_commit_may_be_under_way_stays_as_it_is()
+    public void The_head_buffer_is_unchanged_while_a_commit_may_be_running()
     {
         var transaction = new SmtpTransaction("", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 100);
         using var spool = new BodySpool(
@@ -35,7 +35,7 @@ public sealed class BodySpoolTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Results_in_our_name_are_not_stored(bool isDotStuffed)
+    public async Task Forged_authentication_results_are_not_stored(bool isDotStuffed)
     {
         const string kept = "A: b\r\nC: d\r\n\r\n..text\r\nAuthentication-Results: mx.test; none\r\n";
         var sent = kept.Replace("C:", "Authentication-Results: mx.test;\r\n\tspf=pass\r\nC:", StringComparison.Ordinal);
@@ -75,7 +75,7 @@ public sealed class BodySpoolTests
     [InlineData(false, 900)]
     [InlineData(true, 70_001)]
     [InlineData(false, 131_072)]
-    public async Task They_are_left_out_of_chunks_too(bool isDotStuffed, int pieceOctets)
+    public async Task Forged_authentication_results_are_removed_from_chunks(bool isDotStuffed, int pieceOctets)
     {
         const string forged = "Authentication-Results: mx.test; none\r\n";
         var fields = string.Concat(Enumerable.Range(0, 5000).Select(x => $"X-{x}: {x}\r\n{forged}"));
@@ -102,7 +102,7 @@ public sealed class BodySpoolTests
     }
 
     [Fact]
-    public async Task A_message_of_forged_fields_only_has_its_limit()
+    public async Task The_size_limit_applies_to_a_message_of_only_forged_fields()
     {
         var transaction = new SmtpTransaction("", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 100);
         using var spool = new BodySpool(
@@ -120,7 +120,7 @@ public sealed class BodySpoolTests
     [InlineData("A: b\r\n", "A: b\r\n\r\n")]
     [InlineData("A: b\n\nold", "A: b\n\n")]
     [InlineData("\r\nold", "\r\n")]
-    public async Task Another_body_begins_behind_an_empty_line(string sent, string header)
+    public async Task A_replacement_body_starts_after_an_empty_line(string sent, string header)
     {
         var transaction = new SmtpTransaction("", "", SmtpPath.Null, SmtpBodyKind.EightBitMime, true, null, [], 100);
         using var spool = new BodySpool(

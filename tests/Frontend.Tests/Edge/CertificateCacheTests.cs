@@ -43,7 +43,7 @@ public sealed class CertificateCacheTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_that_was_written_anew_with_the_time_of_the_old_one_is_served()
+    public async Task A_rewritten_certificate_with_an_unchanged_timestamp_is_served()
     {
         var issued = _authority.Issue("one");
         var written = File.GetLastWriteTimeUtc(issued.CertificateFile);
@@ -100,7 +100,7 @@ public sealed class CertificateCacheTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_cannot_be_looked_at_has_a_stamp_and_is_no_end_of_the_clock_that_looks()
+    public void An_inaccessible_file_does_not_stop_the_reload_timer()
     {
         var readable = _authority.Issue("one").CertificateFile;
         var folder = Path.GetDirectoryName(readable)!;

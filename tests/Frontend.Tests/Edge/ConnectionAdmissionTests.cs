@@ -45,7 +45,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     [Trait("Requirement", "OXSMTP-EV-13")]
     [InlineData(LimitFallback.Refuse, ConnectionRefusal.LimitUnknown)]
     [InlineData(LimitFallback.Admit, null)]
-    public async Task What_happens_when_the_home_of_a_source_does_not_answer_is_a_setting(
+    public async Task Admission_when_the_source_owner_is_unreachable_is_configurable(
         LimitFallback setting, object? expected)
     {
         await _system.Terminate();
@@ -62,7 +62,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
     [Trait("Requirement", "OXSMTP-EV-16")]
-    public async Task A_full_binding_is_known_before_the_home_is_asked()
+    public async Task A_full_listener_refuses_without_asking_the_source_owner()
     {
         var binding = Binding(new SourceRules { PerSource = 1 }, max: 1);
         var first = await EnterAsync(binding, "192.0.2.1");
@@ -73,7 +73,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-16")]
-    public async Task Connections_that_are_refused_for_their_source_take_no_places_from_others()
+    public async Task Connections_refused_by_a_source_limit_use_no_slots()
     {
         var binding = Binding(new SourceRules { PerSource = 1 }, max: 3);
         Assert.Null((await EnterAsync(binding, "192.0.2.1")).Refusal);
@@ -97,7 +97,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     [InlineData(200, 2, null, 0, 200)]
     [InlineData(null, 2, 5000, 0, 100)]
     [InlineData(null, 100, 5000, 0, int.MaxValue)]
-    public void The_share_of_the_places_left_is_rounded_up(
+    public void The_share_of_remaining_slots_is_rounded_up(
         int? perSource, int percentage, int? places, int taken, int expected)
     {
         var rules = new SourceRules { PerSource = perSource, Percentage = percentage };
@@ -118,7 +118,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     [InlineData("2001:db8::1", true, null)]
     [InlineData("2001:db8:ffff::1", true, ConnectionRefusal.Blocked)]
     [InlineData("2001:db9::1", true, ConnectionRefusal.NotAccepted)]
-    public void The_most_specific_range_decides_and_of_two_alike_the_one_that_blocks(
+    public void The_most_specific_range_decides_and_a_block_wins_a_tie(
         string address, bool isGateway, object? expected)
     {
         var rules = new SourceRules

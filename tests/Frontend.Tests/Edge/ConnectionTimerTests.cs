@@ -26,7 +26,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
     [InlineData(SmtpRole.Gateway, 300)]
     [InlineData(SmtpRole.Relay, 600)]
     [InlineData(SmtpRole.Submission, 600)]
-    public async Task The_connection_ends_after_its_whole_time_although_commands_keep_it_from_being_idle(
+    public async Task An_active_connection_ends_at_its_total_timeout(
         SmtpRole role, int seconds)
     {
         var client = await ConnectAsync(role, options => options with
@@ -50,7 +50,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-01")]
-    public async Task A_message_that_drips_in_ends_with_the_connections_time()
+    public async Task A_slowly_sent_message_ends_at_the_connection_timeout()
     {
         var client = await ConnectAsync(SmtpRole.Gateway);
         await node.Node.Store.Directory.AddDomainAsync(
@@ -97,7 +97,7 @@ public sealed class ConnectionTimerTests(RunningNode node) : IClassFixture<Runni
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-19")]
-    public async Task An_error_is_held_back_for_the_interval_and_what_is_pipelined_waits()
+    public async Task The_tarpit_delays_an_error_and_the_commands_pipelined_after_it()
     {
         var client = await ConnectAsync(SmtpRole.Gateway);
         await client.SendAsync("NOOP\r\nFOO\r\nNOOP\r\n");

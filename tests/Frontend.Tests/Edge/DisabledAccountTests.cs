@@ -48,7 +48,7 @@ public sealed class DisabledAccountTests(RunningNode node) : IClassFixture<Runni
     [Theory]
     [InlineData("suspend user")]
     [InlineData("replace user")]
-    public async Task No_input_is_taken_after_the_change(string change)
+    public async Task No_input_is_processed_after_the_account_is_disabled(string change)
     {
         await AddUsersAsync();
         using var clock = new IdleClock(TimeProvider.System);

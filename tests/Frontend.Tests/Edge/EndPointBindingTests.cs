@@ -13,7 +13,7 @@ public sealed class EndPointBindingTests
     [InlineData("SHA256", 32)]
     [InlineData("SHA384", 48)]
     [InlineData("SHA512", 64)]
-    public void The_hash_is_the_signatures(string name, int length)
+    public void Channel_binding_uses_the_hash_of_the_certificate_signature(string name, int length)
     {
         var hash = new HashAlgorithmName(name);
         using var rsa = RSA.Create(2048);

@@ -36,7 +36,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
     }
 
     [Fact]
-    public async Task A_text_right_behind_the_fields_is_the_body()
+    public async Task Text_directly_after_the_fields_becomes_the_body()
     {
         await SendAsync("Subject: alert\r\nDisk full\r\n\r\nreplace it\r\n");
 
@@ -66,7 +66,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
         "From root Mon Nov 14 23:42 UTC 2016\nSubject: x\nMessage-ID: <y@z>\n\ndone\n", "Date,From,Subject,Message-ID")]
     [InlineData("\uFEFFDate: 1 Dec 2026 10:00 GMT\r\n\r\ndone\r\n", "Message-ID,From,Date")]
     [InlineData("done\r\n", "Date,Message-ID,From")]
-    public async Task What_a_submitted_message_has_is_not_added_twice(string text, string names)
+    public async Task Existing_fields_of_a_submission_are_not_added_twice(string text, string names)
     {
         await SendAsync(text, isSubmitted: true);
 
@@ -79,7 +79,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
     [Fact]
     [Trait("Requirement", "STANXPOP3-NV-2.1.4")]
     [Trait("Requirement", "STANXPOP3-NV-2.1.5")]
-    public async Task What_is_announced_of_mail_with_bare_line_feeds_is_what_is_sent()
+    public async Task The_announced_size_of_mail_with_bare_line_feeds_matches_the_bytes_sent()
     {
         await SendAsync("Subject: nightly\n\n" + string.Concat(Enumerable.Repeat(".row\n", 50)));
 
@@ -110,7 +110,7 @@ public sealed class ForeignMailTests(RunningNode node) : IClassFixture<RunningNo
 
     /// <summary>The server must process the message once it has the end of the data (RFC 5321 §4.1.1.4).</summary>
     [Fact]
-    public async Task A_client_that_hangs_up_behind_its_last_dot_has_sent_its_message()
+    public async Task A_message_is_accepted_if_the_client_disconnects_after_the_final_dot()
     {
         var client = await AddressedAsync(isSubmitted: false, "MAIL FROM:<a@b.test>");
         await client.HangUpAsync("DATA", "Subject: code\r\n\r\n1234\r\n.\r\n");

@@ -18,7 +18,7 @@ public sealed class IdleTlsTests(RunningNode node) : IClassFixture<RunningNode>
         "tls", "smtp", [], BindingTls.Implicit, [], null, TimeSpan.FromHours(1), new ConnectionSlots(null)));
 
     [Fact]
-    public async Task The_first_read_ends_after_a_pause_so_that_the_handshakes_buffer_is_given_back_and_only_once()
+    public async Task The_first_idle_read_is_interrupted_once_to_release_the_handshake_buffer()
     {
         using var clock = new IdleClock(_scheduler.Time);
         await using var client = await ConnectAsync(clock);
@@ -34,7 +34,7 @@ public sealed class IdleTlsTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task Who_has_said_something_is_not_woken_whatever_it_waits_for()
+    public async Task A_connection_that_has_sent_data_is_not_interrupted()
     {
         using var clock = new IdleClock(_scheduler.Time);
         await using var client = await ConnectAsync(clock);

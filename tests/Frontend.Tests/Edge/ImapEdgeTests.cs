@@ -30,7 +30,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-2177")]
-    public async Task An_idling_client_hears_from_us_every_two_minutes_and_is_logged_out_all_the_same()
+    public async Task An_idling_client_gets_keepalives_every_two_minutes_and_still_times_out()
     {
         var client = await LogInAsync("idler", TimeSpan.FromMinutes(5));
         await client.AskAsync("b SELECT INBOX", "SELECT completed\r\n");
@@ -49,7 +49,7 @@ public sealed class ImapEdgeTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task After_DONE_nothing_is_said_unasked()
+    public async Task No_unsolicited_response_follows_DONE()
     {
         var client = await LogInAsync("done", TimeSpan.FromMinutes(5));
         await client.AskAsync("b IDLE");

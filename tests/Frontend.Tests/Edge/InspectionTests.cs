@@ -80,7 +80,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     }
 
     [Fact]
-    public async Task The_first_refusal_ends_it_and_the_session_goes_on()
+    public async Task The_first_refusal_ends_the_inspection_but_not_the_session()
     {
         var refusing = new Inspector(_ => Task.FromResult<InspectionVerdict>(
             new InspectionVerdict.Refuse(new SmtpReply(550, "5.7.1", "Not here"))));
@@ -94,7 +94,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     }
 
     [Fact]
-    public async Task What_is_thrown_away_is_told_as_accepted()
+    public async Task A_discarded_message_is_acknowledged_as_accepted()
     {
         var inspector = new Inspector(_ => Task.FromResult<InspectionVerdict>(InspectionVerdict.Discard.Instance));
 
@@ -250,7 +250,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
 
     /// <summary>The original body is already gone, so the message cannot be accepted without the milter.</summary>
     [Fact]
-    public async Task A_message_whose_new_body_breaks_off_is_put_off()
+    public async Task A_message_with_a_truncated_replacement_body_is_deferred()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -264,7 +264,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     }
 
     [Fact]
-    public async Task The_sender_hears_of_one_recipient_whom_a_filter_refuses()
+    public async Task A_recipient_that_a_milter_rejects_is_bounced()
     {
         await AddUserAsync("refused@inspected.test");
         var refusing = new Inspector(_ => Task.FromResult<InspectionVerdict>(new InspectionVerdict.Pass
@@ -292,7 +292,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     }
 
     [Fact]
-    public async Task A_milter_refuses_a_message_in_its_own_words()
+    public async Task A_milter_rejection_uses_the_milters_reply_text()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -307,7 +307,7 @@ public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNod
     [InlineData(MilterFallback.Accept, "250 2.0.0")]
     [InlineData(MilterFallback.Defer, "451 4.7.1")]
     [InlineData(MilterFallback.Refuse, "550 5.7.1")]
-    public async Task While_a_milter_is_away_the_setting_says_what_becomes_of_mail(MilterFallback setting, string reply)
+    public async Task The_configured_action_applies_while_a_milter_is_unavailable(MilterFallback setting, string reply)
     {
         var filter = new ScriptedFilter(ScriptedFilter.Answering());
         await filter.DisposeAsync();

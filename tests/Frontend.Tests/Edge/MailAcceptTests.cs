@@ -38,7 +38,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _services.DisposeAsync();
 
     [Fact]
-    public async Task While_nothing_waits_everybody_is_let_in()
+    public async Task Without_a_backlog_every_connection_is_admitted()
     {
         foreach (var (binding, _) in Bindings())
         {
@@ -49,7 +49,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task When_connections_wait_too_long_strangers_are_turned_away_and_users_are_not()
+    public async Task Long_connection_waits_shed_gateway_clients_but_not_users()
     {
         foreach (var (binding, refusal) in Bindings())
         {
@@ -61,7 +61,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task When_that_was_not_enough_new_connections_of_users_are_turned_away_too()
+    public async Task Continued_overload_also_sheds_new_user_connections()
     {
         foreach (var (binding, refusal) in Bindings())
         {
@@ -72,7 +72,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task When_messages_wait_too_long_for_their_commit_only_strangers_are_turned_away()
+    public async Task Slow_commits_shed_only_gateway_clients()
     {
         foreach (var (binding, refusal) in Bindings())
         {
@@ -83,7 +83,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     }
 
     [Fact]
-    public void A_connection_that_was_in_time_ends_it_at_once_and_silence_after_a_second()
+    public void Shedding_ends_after_a_timely_connection_or_one_idle_second()
     {
         const string Because = "are rejected: connections wait too long to be served";
         Assert.Null(_gate.Why);
@@ -107,7 +107,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     }
 
     [Fact]
-    public void A_message_that_waits_for_a_mailbox_of_its_own_is_not_a_slow_store()
+    public void A_slow_mailbox_does_not_count_as_a_slow_store()
     {
         for (var slow = 0; slow < 20; slow++)
         {
@@ -123,7 +123,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Zero_switches_it_off()
+    public void A_zero_threshold_disables_shedding()
     {
         var off = new OverloadGate(
             new BackPressureOptions(0, null, TimeSpan.Zero, TimeSpan.Zero),
@@ -139,7 +139,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_listener_that_is_closed_while_connections_come_ends_and_takes_nothing_with_it()
+    public async Task A_listener_closes_cleanly_while_connections_arrive()
     {
         var cancel = TestContext.Current.CancellationToken;
         for (var round = 0; round < 50; round++)

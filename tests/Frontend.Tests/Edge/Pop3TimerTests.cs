@@ -47,7 +47,7 @@ public sealed class Pop3TimerTests(RunningNode node) : IClassFixture<RunningNode
     [Fact]
     [Trait("Requirement", "STANXPOP3-V0002")]
     [Trait("Requirement", "STANXPOP3-V0003")]
-    public async Task After_login_it_is_1800_seconds_and_what_was_marked_is_kept()
+    public async Task After_login_the_idle_timeout_is_1800_seconds_and_deletes_nothing()
     {
         await AddUserAsync("timers", "keeper", messages: 2);
         var client = await LogInAsync("keeper@timers.test");

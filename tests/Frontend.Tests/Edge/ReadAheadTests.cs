@@ -36,7 +36,7 @@ public sealed class ReadAheadTests(RunningNode node) : IClassFixture<RunningNode
     }
 
     [Fact]
-    public async Task What_is_read_ahead_equals_what_is_read_alone_whatever_the_sizes()
+    public async Task Read_ahead_returns_the_same_bytes_as_single_reads_for_any_size()
     {
         await MakeUserAsync("sizes.test");
         int[] sizes = [1, 100, 5_000, 40_000, 300, 70_000, 2, 31_000, 31_000, 31_000, 7, 0, 200_000, 9];

@@ -62,7 +62,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     [InlineData(DmarcAction.Junk, "quarantine", true)]
     [InlineData(DmarcAction.Refuse, "quarantine", true)]
     [InlineData(DmarcAction.Refuse, "none", false)]
-    public async Task What_is_forged_is_treated_as_author_and_customer_want(
+    public async Task Forged_mail_is_handled_by_the_DMARC_policy_and_the_tenant_setting(
         DmarcAction action, string policy, bool isJunk)
     {
         await AddAsync(_domain, action);
@@ -73,7 +73,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     }
 
     [Fact]
-    public async Task A_customer_who_refuses_gets_what_the_owner_sends_and_no_forgery()
+    public async Task A_rejecting_tenant_gets_genuine_mail_but_no_forgeries()
     {
         await AddAsync(_domain, DmarcAction.Refuse);
 
@@ -101,7 +101,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     }
 
     [Fact]
-    public async Task The_mildest_of_several_customers_decides()
+    public async Task The_most_lenient_of_several_tenants_decides()
     {
         await AddAsync(_domain, DmarcAction.Refuse);
         await AddAsync("mild." + _domain, DmarcAction.Junk);
@@ -115,7 +115,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     }
 
     [Fact]
-    public async Task Reports_change_nothing_but_the_header()
+    public async Task Report_mode_changes_only_the_header()
     {
         await AddAsync(_domain, DmarcAction.Refuse);
 
@@ -127,7 +127,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     }
 
     [Fact]
-    public async Task Results_that_a_stranger_wrote_in_our_name_are_left_out()
+    public async Task Forged_authentication_results_with_our_name_are_removed()
     {
         await AddAsync(_domain, DmarcAction.None);
         var forged = $"Authentication-Results: {Name}; dmarc=pass header.from=bank.example\r\n";
@@ -145,7 +145,7 @@ public sealed class SenderCheckTests(ResolvingNode node) : IClassFixture<Resolvi
     [InlineData(SenderChecks.Off, false, false)]
     [InlineData(SenderChecks.Policy, true, false)]
     [InlineData(SenderChecks.Policy, false, true)]
-    public async Task Nobody_asks_about_users_hosts_of_ours_and_when_it_is_off(
+    public async Task Sender_checks_are_skipped_for_users_and_trusted_hosts_and_when_disabled(
         SenderChecks checks, bool isOurHost, bool isUser)
     {
         await AddAsync(_domain, DmarcAction.Refuse);

@@ -31,7 +31,7 @@ public sealed class TimerWheelTests
     }
 
     [Fact]
-    public void An_owner_that_has_time_left_is_called_again_when_it_says()
+    public void A_timer_owner_is_called_again_at_the_time_it_returns()
     {
         var owner = new Owner(1000) { Next = now => now < 5000 ? now + 1000 : TimerWheel.Never };
         owner.Place = _wheel.Add(owner, 1000);
@@ -45,7 +45,7 @@ public sealed class TimerWheelTests
     }
 
     [Fact]
-    public void An_earlier_time_that_is_asked_for_later_is_kept()
+    public void Rescheduling_to_an_earlier_time_takes_effect()
     {
         var owner = new Owner(600_000);
         owner.Place = _wheel.Add(owner, 600_000);
@@ -60,7 +60,7 @@ public sealed class TimerWheelTests
     }
 
     [Fact]
-    public void A_time_that_is_asked_for_while_the_owner_is_called_is_kept()
+    public void Rescheduling_during_the_callback_takes_effect()
     {
         Owner? owner = null;
         owner = new Owner(1000)

@@ -25,11 +25,11 @@ public sealed class CachedFormTests
         + "Content-Type: image/png; name*=utf-8''%C3%A9.png\r\nContent-Disposition: attachment\r\n\r\nx\r\n--q--\r\n";
 
     [Fact]
-    public void What_lists_show() => Assert.Equal(
+    public void The_cached_envelope_format_is_frozen() => Assert.Equal(
         "B2FFD87C427CE115", HashOf(CachedForm.Of(MessageHead.Of(Encoding.ASCII.GetBytes(Header)))));
 
     [Fact]
-    public async Task Structures()
+    public async Task The_cached_structure_format_is_frozen()
     {
         var bodies = new StoredMessages();
         var view = StoredMessages.View(bodies.Add(Header + Body));
@@ -39,7 +39,7 @@ public sealed class CachedFormTests
     }
 
     [Fact]
-    public async Task Terms_of_texts()
+    public async Task The_full_text_terms_are_frozen()
     {
         var bodies = new StoredMessages();
         var view = StoredMessages.View(bodies.Add(Header + Body));

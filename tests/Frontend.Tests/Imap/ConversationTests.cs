@@ -12,7 +12,7 @@ namespace MailCluster.Frontend.Tests.Imap;
 public sealed class ConversationTests
 {
     [Fact]
-    public void Answers_stand_below_what_they_answer_also_when_they_came_first()
+    public void Replies_are_threaded_under_their_parent_even_if_they_arrived_first()
     {
         var roots = Thread([Message(0, "c", "<a> <b>"), Message(1, "b", "<a>"), Message(2, "a"), Message(3, "z")]);
         Assert.Equal([2, 3], roots.Select(root => root.Place!.Value).Order());

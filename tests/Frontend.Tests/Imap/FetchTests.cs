@@ -70,7 +70,7 @@ public sealed class FetchTests : IAsyncDisposable
     [InlineData("2.TEXT", "<p>in &amp; out</p>")]
     [InlineData("2.MIME", "Content-Type: message/rfc822\r\nContent-Disposition: attachment; filename*=utf-8''na%C3%AFve.eml\r\n\r\n")]
     [InlineData("HEADER.FIELDS (SUBJECT X-NONE)", "Subject: =?utf-8?q?h=C3=A4?=\r\n\r\n")]
-    public async Task Sections_are_the_octets_of_the_message(string section, string octets) => Assert.Equal(
+    public async Task Sections_return_the_exact_bytes_of_the_message(string section, string octets) => Assert.Equal(
         $"* 1 FETCH (BODY[{section}] {{{octets.Length}}}\r\n{octets})\r\n",
         await FetchAsync(Mixed, FetchItems.None, section));
 
@@ -110,7 +110,7 @@ public sealed class FetchTests : IAsyncDisposable
                 + "\r\n--q--\r\n", FetchItems.Body));
 
     [Fact]
-    public async Task Of_a_part_that_nobody_can_decode_there_is_no_response()
+    public async Task An_undecodable_part_gets_no_response()
     {
         var message = _bodies.Add("Content-Transfer-Encoding: x-own\r\n\r\nhello");
         var (text, fetch) = await FetchAsync(StoredMessages.View(message), new FetchPlan(
@@ -120,7 +120,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_way_that_an_old_address_names_is_in_the_envelope() => Assert.Contains(
+    public async Task The_envelope_includes_an_obsolete_source_route() => Assert.Contains(
         "((NIL \"@a.test,@b.test\" \"user\" \"c.test\"))",
         await FetchAsync("To: <@a.test,@b.test:user@c.test>\r\n\r\nx", FetchItems.Envelope), StringComparison.Ordinal);
 
@@ -157,7 +157,7 @@ public sealed class FetchTests : IAsyncDisposable
             new BodySection("TEXT", [], SectionText.Text, [], 1, 1)));
 
     [Fact]
-    public async Task What_is_not_there_is_NIL_and_a_message_that_is_gone_is_left_out()
+    public async Task A_missing_part_is_NIL_and_a_removed_message_is_omitted()
     {
         Assert.Equal("* 1 FETCH (BODY[3] NIL)\r\n", await FetchAsync(Mixed, FetchItems.None, "3"));
         var gone = _bodies.Add(Mixed);
@@ -168,7 +168,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_first_words_are_what_people_read()
+    public async Task A_preview_contains_the_first_readable_words()
     {
         Assert.Equal(
             "* 1 FETCH (PREVIEW \"Dear all, see & read\")\r\n",
@@ -220,7 +220,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Of_a_header_of_megabytes_the_envelope_has_the_beginning_and_the_section_has_all()
+    public async Task A_huge_header_is_truncated_for_the_envelope_but_complete_as_a_section()
     {
         var header = "Subject: first\r\nTo: a@x.test"
             + string.Concat(Enumerable.Repeat(",\r\n a-rather-long-name-of-somebody@example.test", 100_000))
@@ -234,7 +234,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_preview_begins_behind_long_styles_and_has_whole_words() => Assert.Equal(
+    public async Task A_preview_skips_long_styles_and_has_whole_words() => Assert.Equal(
         "* 1 FETCH (PREVIEW \"Hello all\")\r\n",
         await FetchAsync(
             $"Content-Type: text/html\r\n\r\n<style>{string.Concat(Enumerable.Repeat("p { color: red }\r\n", 4000))}"
@@ -277,7 +277,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Whatever_octets_a_message_has_it_is_fetched()
+    public async Task A_message_with_arbitrary_bytes_can_be_fetched()
     {
         var random = new Random(4711);
         for (var run = 0; run < 300; run++)
@@ -421,7 +421,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_download_has_each_message_once_whatever_lies_between_the_plain_ones()
+    public async Task A_download_of_mixed_message_kinds_returns_each_once()
     {
         var random = new Random(3);
         string[] lines = ["plain\r\n", "plain\r\n", "plain\r\n", "bare\n", "a \0 b\r\n"];

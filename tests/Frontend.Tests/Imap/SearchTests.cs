@@ -26,7 +26,7 @@ public sealed class SearchTests
     [InlineData("é", 3)]
     [InlineData("nobody wrote this")]
     [InlineData("o", 0, 1, 3)]
-    public async Task Words_are_found_as_they_are_read_and_again_without_reading_the_others(
+    public async Task Search_matches_decoded_text_and_a_repeat_skips_other_messages(
         string word, params int[] places)
     {
         var view = StoredMessages.View(
@@ -70,7 +70,7 @@ public sealed class SearchTests
     [InlineData("span", false)]
     [InlineData("color", false)]
     [InlineData("hidden", false)]
-    public async Task Of_HTML_the_text_and_the_targets_of_links_are_searched_and_no_markup(string word, bool isFound) =>
+    public async Task HTML_search_covers_text_and_link_targets_but_not_markup(string word, bool isFound) =>
         await AssertBodyAsync(
             "Content-Type: text/html\r\n\r\n<style>p { color: red }</style><script>hidden()</script><!-- hidden -->"
             + "<p>Dear\r\n  Mr&nbsp;<a href=\"https://shop.test/track?a=1&amp;b=2\">M&uuml;l</a>ler, "
@@ -118,13 +118,13 @@ public sealed class SearchTests
     }
 
     [Fact]
-    public async Task What_is_no_MIME_is_searched_as_one_text() =>
+    public async Task A_non_MIME_message_is_searched_as_plain_text() =>
         await AssertBodyAsync("\u0001 no header\r\nbut a harpsichord\r\n", "harpsichord", isFound: true);
 
     [Theory]
     [InlineData("SUBJECT")]
     [InlineData("X-Odd")]
-    public async Task Of_a_header_of_megabytes_the_beginning_is_searched(string name)
+    public async Task Only_the_start_of_a_huge_header_is_searched(string name)
     {
         var filler = string.Concat(Enumerable.Repeat("X-Filler: 0123456789\r\n", 200_000));
         var view = StoredMessages.View(_bodies.Add($"{name}: first\r\n{filler}{name}: last\r\n\r\n"));
@@ -154,7 +154,7 @@ public sealed class SearchTests
     }
 
     [Fact]
-    public async Task What_need_not_be_in_a_message_rules_nothing_out()
+    public async Task Optional_search_terms_exclude_no_message()
     {
         var view = StoredMessages.View(
             _bodies.Add("Subject: one\r\n\r\nhello\r\n"), _bodies.Add("Subject: two\r\n\r\nworld\r\n"));
@@ -211,7 +211,7 @@ public sealed class SearchTests
     }
 
     [Fact]
-    public async Task Fields_that_are_kept_are_looked_at_without_reading_a_message()
+    public async Task Cached_fields_are_searched_without_reading_the_message()
     {
         var view = StoredMessages.View([.. Enumerable.Range(0, 100).Select(
             number => _bodies.Add($"Subject: {number}\r\nX-Odd: {number}\r\n\r\n{new string('x', 100)}\r\n"))]);
@@ -248,7 +248,7 @@ public sealed class SearchTests
     }
 
     [Fact]
-    public async Task A_field_that_is_not_kept_is_searched_by_the_index_once_a_search_of_bodies_has_filled_it()
+    public async Task An_uncached_field_uses_the_index_once_a_body_search_has_filled_it()
     {
         var view = StoredMessages.View([.. Enumerable.Range(0, 500).Select(number => _bodies.Add(number switch
         {

@@ -29,7 +29,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _indexer.DisposeAsync();
 
     [Fact]
-    public async Task Folders_take_turns_and_one_that_waits_is_not_taken_twice()
+    public async Task Folders_are_indexed_in_rotation_and_not_queued_twice()
     {
         var (large, small) = (Letters(150), Letters(3));
         _indexer.Add(new(1), FolderId.Inbox, large);
@@ -41,7 +41,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Long_messages_are_written_in_fewer_at_a_time_and_one_that_is_gone_is_left_out()
+    public async Task Long_messages_use_smaller_batches_and_removed_ones_are_skipped()
     {
         var random = new Random(1);
         FolderMessage[] books = [.. Enumerable.Range(0, 5).Select(_ => _bodies.Add(
@@ -80,7 +80,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_finds_no_room_is_left_and_finished_messages_make_room()
+    public async Task A_full_queue_skips_messages_until_finished_ones_make_room()
     {
         var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMost);
         _index.Writing = (mailbox, texts) =>

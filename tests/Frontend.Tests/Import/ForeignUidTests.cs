@@ -17,7 +17,7 @@ public sealed class ForeignUidTests
     [InlineData(7, 1, 1, 5, 1, 5)]
     [InlineData(Theirs, 6, Theirs, 9, Theirs, 9)]
     [InlineData(Theirs, 6, Theirs, 6, Theirs, 6)]
-    public void A_folder_that_never_had_other_mail_takes_the_UIDs_over(
+    public void A_new_folder_adopts_the_source_UIDs(
         uint own, uint next, uint theirs, uint uid, uint keptValidity, uint keptUid) =>
         Assert.Equal(new ForeignUid(new UidValidity(keptValidity), new Uid(keptUid)), Choose(own, next, theirs, uid));
 
@@ -27,11 +27,11 @@ public sealed class ForeignUidTests
     [InlineData(7, 1, 0, 0)]
     // This server may already have used that UIDVALIDITY for a folder of the same name.
     [InlineData(7, 1, 12, 5)]
-    public void A_folder_with_UIDs_of_its_own_goes_on_with_them(uint own, uint next, uint theirs, uint uid) =>
+    public void A_folder_with_its_own_UIDs_keeps_its_numbering(uint own, uint next, uint theirs, uint uid) =>
         Assert.Equal(new ForeignUid(new UidValidity(own), new Uid(next)), Choose(own, next, theirs, uid));
 
     [Fact]
-    public void What_came_late_there_gets_a_UID_that_nobody_gave()
+    public void A_late_source_message_gets_an_unused_UID()
     {
         var next = ForeignUid.FirstOwn(new Uid(6), DateTimeOffset.FromUnixTimeSeconds(Now));
 
@@ -43,7 +43,7 @@ public sealed class ForeignUidTests
     }
 
     [Fact]
-    public void A_UID_that_stands_for_another_message_here_ends_the_UIDVALIDITY() =>
+    public void A_UID_collision_changes_the_UIDVALIDITY() =>
         Assert.Equal(new ForeignUid(null, new Uid(8)), Choose(Theirs, 8, Theirs, 7));
 
     private static ForeignUid Choose(uint own, uint next, uint theirs, uint uid) => ForeignUid.Choose(

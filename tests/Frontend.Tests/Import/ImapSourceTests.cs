@@ -13,7 +13,7 @@ public sealed class ImapSourceTests
     [InlineData("127.0.0.1:10993", "127.0.0.1", 10993, SecureSocketOptions.SslOnConnect)]
     [InlineData("[::1]:143", "::1", 143, SecureSocketOptions.StartTls)]
     [InlineData("::1", "::1", 993, SecureSocketOptions.SslOnConnect)]
-    public void A_server_is_asked_with_TLS_at_every_port(
+    public void TLS_is_used_on_every_port(
         string text, string host, int port, SecureSocketOptions security)
     {
         var server = ImapServer.Parse(text, true)!;
@@ -28,7 +28,7 @@ public sealed class ImapSourceTests
     [InlineData("mail.old.test:65536")]
     [InlineData("imaps://mail.old.test")]
     [InlineData("a b")]
-    public void What_is_no_server_is_refused(string text) => Assert.Null(ImapServer.Parse(text, true));
+    public void An_invalid_server_address_is_refused(string text) => Assert.Null(ImapServer.Parse(text, true));
 
     [Fact]
     public void A_list_names_users_their_mailboxes_and_perhaps_their_passwords() =>

@@ -88,7 +88,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
     }
 
     [Fact]
-    public async Task A_last_pass_brings_what_came_late_and_mail_programs_keep_what_they_have()
+    public async Task A_final_pass_imports_late_mail_and_keeps_client_caches_valid()
     {
         Write("cur/17.a:2,", ".Sent/cur/18.b:2,S");
         WriteList("", 0, (1, "17.a"));
@@ -137,7 +137,7 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
 
     /// <summary>An import is interrupted, new mail arrives, and then the import runs again.</summary>
     [Fact]
-    public async Task A_UID_that_stands_for_other_mail_here_gives_the_folder_a_new_UIDVALIDITY()
+    public async Task A_UID_collision_gives_the_folder_a_new_UIDVALIDITY()
     {
         Write("cur/17.a:2,");
         await ImportAsync("clash@folders.test", "--dry-run");

@@ -21,12 +21,12 @@ public sealed class MaildirTests
     [InlineData("17.x.h_2,Sa", "17.x.h", 17, MessageAttributes.Seen, true)]
     [InlineData("17.x.h\uF03A2,F", "17.x.h", 17, MessageAttributes.Flagged, false)]
     [InlineData("17.x.mx-2,S=512", "17.x.mx-2,S=512", 17, MessageAttributes.None, false)]
-    public void A_name_is_its_unique_part_its_time_and_its_flags(
+    public void A_file_name_is_parsed_into_unique_part_time_and_flags(
         string file, string unique, long seconds, MessageAttributes flags, bool losesFlags) =>
         Assert.Equal(new MaildirName(unique, seconds, flags, losesFlags), MaildirName.Parse(file));
 
     [Fact]
-    public void Folders_beside_the_inbox_are_named_with_what_is_in_them()
+    public void Other_folders_are_listed_with_their_message_counts()
     {
         var maildir = Directory.CreateTempSubdirectory("mailcluster-maildir-");
         foreach (var folder in (string[])["cur", "new", "tmp", ".Sent/cur", ".Sent/new", "Archive/cur", "sieve"])
@@ -50,7 +50,7 @@ public sealed class MaildirTests
     }
 
     [Fact]
-    public void A_list_of_Dovecot_names_UIDs_ids_that_override_and_places()
+    public void A_Dovecot_uidlist_gives_UIDs_id_overrides_and_POP3_order()
     {
         var list = Read(
             "3 V1795258833 N9 G1e2d651cd179016b6341000083ecc375",
@@ -98,14 +98,14 @@ public sealed class MaildirTests
     [InlineData("%Xf", "is not")]
     [InlineData("%099u", "is not")]
     [InlineData("%{uid}", "is not")]
-    public void A_format_with_something_else_is_refused_with_the_reason(string format, string reason)
+    public void An_unsupported_format_is_refused_with_the_reason(string format, string reason)
     {
         Assert.Null(UniqueIdFormat.Parse(format, out var fault));
         Assert.Contains(reason, fault, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_Maildir_is_listed_by_places_UIDs_and_times_and_leaves_out_tmp_and_dot_files()
+    public void A_Maildir_is_sorted_by_order_UID_and_time_without_tmp_and_dot_files()
     {
         var folder = Directory.CreateTempSubdirectory("mailcluster-maildir-");
         foreach (var name in (string[])["cur", "new", "tmp"])

@@ -72,12 +72,12 @@ public sealed class MboxTests
     }
 
     [Fact]
-    public void What_does_not_begin_with_a_From_line_is_no_mbox_and_the_line_is_named() =>
+    public void A_file_without_an_initial_From_line_is_refused_with_the_line_number() =>
         Assert.Contains("line 2", Assert.Throws<SourceFault>(() => Split("\nSubject: x\n\nbody\n")).Message,
             StringComparison.Ordinal);
 
     [Fact]
-    public void A_line_that_may_be_text_or_begin_a_message_is_named()
+    public void An_ambiguous_From_line_is_reported()
     {
         var messages = Scan(
             $"{Mark}A: 1\n\nx\n\nFrom bob\nSubject: text, or not?\n\ny\n\n{Mark}B: 2\n\nFrom here on it rains.\n");
@@ -94,13 +94,13 @@ public sealed class MboxTests
     [InlineData(1, 2)]
     [InlineData(-1, 2)]
     [InlineData(long.MaxValue, 2)]
-    public void A_length_that_ends_at_no_other_message_is_not_trusted(long length, int messages) =>
+    public void A_Content_Length_that_misses_the_next_message_is_ignored(long length, int messages) =>
         Assert.Equal(messages, Split($"{Mark}Content-Length: {length}\n\nx\n\n{Mark}B: 1\n\ny\n").Length);
 
     [Theory]
     [InlineData("\n")]
     [InlineData("")]
-    public void Within_a_length_that_ends_at_the_next_message_all_is_text(string between)
+    public void From_lines_within_a_valid_Content_Length_are_body_text(string between)
     {
         var text = $">From here\n\n{Mark}Subject: a quotation\n\n";
         var messages = Scan($"{Mark}Content-Length: {text.Length}\n\n{text}{between}{Mark}B: 1\n");
@@ -132,7 +132,7 @@ public sealed class MboxTests
     [InlineData("X-IMAP: 1797542586 0000000004\nSubject: DON'T DELETE THIS MESSAGE -- FOLDER INTERNAL DATA", true,
         MessageAttributes.None)]
     [InlineData("X-IMAPbase: 1797542586 0000000004\nSubject: DON'T DELETE THIS MESSAGE", false, MessageAttributes.None)]
-    public void What_was_thrown_away_or_is_the_programs_own_is_left_out(
+    public void Deleted_and_internal_messages_are_skipped(
         string fields, bool isLeftOut, MessageAttributes flags)
     {
         var message = Assert.Single(Scan($"{Mark}{fields}\nFrom: a@b\n\nbody\n"));
@@ -143,7 +143,7 @@ public sealed class MboxTests
     [Theory]
     [InlineData("From - Thu Jan  1 00:00:00 1970\n")]
     [InlineData("From \n")]
-    public void A_line_without_a_date_leaves_it_to_the_header(string mark) =>
+    public void A_From_line_without_a_date_falls_back_to_the_header(string mark) =>
         Assert.Equal(
             new DateTimeOffset(2011, 7, 8, 12, 8, 34, TimeSpan.FromHours(2)),
             Assert.Single(Scan($"{mark}Date: Fri, 8 Jul 2011 12:08:34 +0200\n\nx\n")).Date);
@@ -154,7 +154,7 @@ public sealed class MboxTests
     [InlineData(nameof(MboxQuoting.None), ">From x\n", ">From x\r\n")]
     [InlineData(nameof(MboxQuoting.None), "a\r\nb\n\nc\rd\n\r\n\r", "a\r\nb\r\n\r\nc\rd\r\n\r\n\r")]
     [InlineData(nameof(MboxQuoting.Rd), "a\r>From b\r\rc\r", "a\r\nFrom b\r\n\r\nc\r\n", true)]
-    public async Task Lines_come_as_SMTP_would_have_brought_them(
+    public async Task Lines_are_converted_to_their_SMTP_form(
         string quoting, string file, string stored, bool endsLinesInCr = false)
     {
         foreach (var piece in (int[])[1, 2, 7, 4096])

@@ -23,7 +23,7 @@ public sealed class MessageFileTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Packings))]
-    public void A_packed_message_comes_as_it_was(string packing)
+    public void A_compressed_message_is_imported_unchanged(string packing)
     {
         File.WriteAllBytes(_file, Pack(packing, Letter));
 
@@ -32,7 +32,7 @@ public sealed class MessageFileTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Packings))]
-    public void A_packed_message_that_was_cut_off_or_damaged_is_refused(string packing)
+    public void A_truncated_or_damaged_compressed_message_is_refused(string packing)
     {
         var packed = Pack(packing, Letter);
         foreach (var length in (int[])[packed.Length / 2, packed.Length - 1])
@@ -48,7 +48,7 @@ public sealed class MessageFileTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Packings))]
-    public void A_file_that_unpacks_to_more_than_a_message_may_have_is_left_there(string packing)
+    public void A_file_that_decompresses_beyond_the_size_limit_is_skipped(string packing)
     {
         File.WriteAllBytes(_file, Pack(packing, Letter));
 
@@ -62,7 +62,7 @@ public sealed class MessageFileTests : IDisposable
     [InlineData("\u00D0\u00CF\u0011\u00E0\u00A1\u00B1\u001A\u00E1\0\0\0", "not a message")]
     [InlineData("\u00FF\u00FES\0u\0b\0j\0", "UTF-16")]
     [InlineData("S\0u\0b\0j\0e\0c\0t\0", "UTF-16")]
-    public void What_is_no_message_is_refused_with_the_reason(string octets, string reason)
+    public void A_file_that_is_not_a_message_is_refused_with_the_reason(string octets, string reason)
     {
         File.WriteAllBytes(_file, Encoding.Latin1.GetBytes(octets));
 
@@ -77,7 +77,7 @@ public sealed class MessageFileTests : IDisposable
     [InlineData("From here on\nit is text\n", "From here on\r\nit is text\r\n")]
     [InlineData("no header at all\n", "no header at all\r\n")]
     [InlineData("\nbody\n", "\r\nbody\r\n")]
-    public void What_programs_put_around_a_message_is_no_part_of_it(string octets, string message)
+    public void Wrappers_added_by_mail_programs_are_stripped(string octets, string message)
     {
         File.WriteAllBytes(_file, Encoding.Latin1.GetBytes(octets));
 

@@ -21,7 +21,7 @@ public sealed class SecondPassTests : IDisposable
     [InlineData("X-Mozilla-Status: 0000\nX-Mozilla-Status2: 00000000\n", "X-Mozilla-Status: 0001\nX-Mozilla-Keys: a\n")]
     [InlineData("X-Gmail-Labels: Inbox,\n Unread\n", "X-Gmail-Labels: Inbox\n")]
     [InlineData("Content-Length: 5\n", "Content-Length: 5\nLines: 1\nX-UIDL: abc\n")]
-    public void Fields_in_which_servers_keep_their_notes_are_no_part_of_what_a_message_is(string before, string after)
+    public void Server_metadata_fields_do_not_affect_message_identity(string before, string after)
     {
         var first = Mbox($"{Mark}Subject: 1\n{before}\nbody\n\n{Mark}Subject: 2\n\nbody\n");
         var second = Mbox($"{Mark}Subject: 1\n{after}\nbody\n\n{Mark}Subject: 2\nStatus: R\n\nbody\n");
@@ -31,7 +31,7 @@ public sealed class SecondPassTests : IDisposable
     }
 
     [Fact]
-    public void Line_ends_are_no_part_of_what_a_message_is()
+    public void Line_ends_do_not_affect_message_identity()
     {
         var text = $"{Mark}Subject: 1\n\nbody\n\nmore\n";
         var keys = new[] { text, text.ReplaceLineEndings("\r\n"), text.ReplaceLineEndings("\r"), "\uFEFF" + text }
@@ -41,7 +41,7 @@ public sealed class SecondPassTests : IDisposable
     }
 
     [Fact]
-    public void Identical_messages_have_names_of_their_own_that_stay_when_others_go()
+    public void Identical_messages_get_distinct_keys_that_survive_other_removals()
     {
         const string Twin = Mark + "A: 1\n\nx\n\n";
         var before = Mbox(Mark + "B: 2\n\ny\n\n" + Twin + Twin);
@@ -59,7 +59,7 @@ public sealed class SecondPassTests : IDisposable
     [InlineData("Status: O\n", "Status: RO\n")]
     [InlineData("Status: O\nX-Status: \nX-Keywords:     \nX-UID: 7\n", "Status: RO\nX-Status: A\nX-Keywords:   \nX-UID: 7\n")]
     [InlineData("X-UID: 2               \n", "X-UID: 2     \nStatus: R\n")]
-    public void What_an_earlier_version_imported_from_an_mbox_is_recognised(string then, string now)
+    public void Mbox_messages_imported_by_an_earlier_version_are_recognised(string then, string now)
     {
         var octets = Encoding.ASCII.GetBytes($"{Mark}Subject: 1\n{then}\nbody\n");
         var key = SourceKey.Of("1", SHA256.HashData(octets));
@@ -74,7 +74,7 @@ public sealed class SecondPassTests : IDisposable
     [InlineData("cur/17.M1.h,S=5:2,", "cur/17.M1.h,S=6,W=7:2,S", "17.M1.h,S=6,W=7")]
     [InlineData("cur/17.M1.h,S=5;2,", "cur/17.M1.h,S=5;2,FS", "17.M1.h,S=5;2,S")]
     [InlineData("cur/17.M1.h!2,S", "cur/17.M1.h!2,Sb", "17.M1.h!2,Sb")]
-    public void Flags_and_sizes_in_a_files_name_are_no_part_of_what_a_message_is(
+    public void Flags_and_sizes_in_a_file_name_do_not_affect_message_identity(
         string before, string after, string earlierName)
     {
         var first = Assert.Single(Maildir(before));

@@ -95,7 +95,7 @@ public sealed class UserExportTests
     [InlineData("“secret”")]
     [InlineData("'0012345")]
     [InlineData("'=secret")]
-    public void A_password_that_is_in_doubt_is_refused(string value) =>
+    public void An_ambiguous_password_is_refused(string value) =>
         Assert.Equal("fault:2", Csv($"address,password\na@x,{value}\n"));
 
     [Theory]

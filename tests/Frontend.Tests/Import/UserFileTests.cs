@@ -44,7 +44,7 @@ public sealed class UserFileTests
     }
 
     [Fact]
-    public void What_is_not_utf8_is_refused_with_its_line()
+    public void Invalid_utf8_is_refused_with_its_line()
     {
         var fault = Assert.Throws<SourceFault>(
             () => TextFile.Decode(Encoding.Latin1.GetBytes("address,password\nann@x.test,Grüße")));

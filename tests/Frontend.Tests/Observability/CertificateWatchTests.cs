@@ -19,7 +19,7 @@ public sealed class CertificateWatchTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
-    public void One_that_ends_is_named_in_time_once_a_day_until_it_is_renewed()
+    public void An_expiring_certificate_is_logged_daily_until_it_is_renewed()
     {
         _inUse.Add(Lasting("mail.pem", days: 90));
         using var watch = Watch(TimeSpan.FromDays(14));
@@ -41,7 +41,7 @@ public sealed class CertificateWatchTests : IDisposable
     }
 
     [Fact]
-    public void One_that_lives_for_days_is_named_in_its_last_quarter_and_none_when_that_is_not_wanted()
+    public void A_short_lived_certificate_warns_in_its_last_quarter_unless_disabled()
     {
         _inUse.Add(Lasting("short.pem", days: 6));
         using var watch = Watch(TimeSpan.FromDays(14));
@@ -54,7 +54,7 @@ public sealed class CertificateWatchTests : IDisposable
     }
 
     [Fact]
-    public async Task Its_end_is_a_figure()
+    public async Task Certificate_expiry_is_exported_as_a_metric()
     {
         using var exporter = _services.GetRequiredService<IMeterFactory>().Export();
         _inUse.Add(Lasting("mail.pem", days: 90));

@@ -36,7 +36,7 @@ public sealed class EndpointTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Fact]
-    public async Task The_documentation_of_metrics_is_what_the_program_prints() =>
+    public async Task The_metrics_reference_matches_the_generated_text() =>
         GeneratedDocument.AssertIs("metrics.md", await Commands.MetricsDocument.WriteAsync());
 
     [Fact]

@@ -26,7 +26,7 @@ public sealed class LogTests
     [Theory]
     [InlineData(LogFormat.Text)]
     [InlineData(LogFormat.Json)]
-    public void What_a_client_sent_cannot_begin_a_line_of_its_own(LogFormat format) =>
+    public void Client_text_cannot_inject_a_log_line(LogFormat format) =>
         Assert.Single(Written(format, log => log.LogInformation("said {Text}", "HELO\r\n2026 error forged\u001b[2J")));
 
     [Fact]

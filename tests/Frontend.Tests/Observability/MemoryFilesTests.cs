@@ -15,7 +15,7 @@ public sealed class MemoryFilesTests : IDisposable
     public void Dispose() => _files.Dispose();
 
     [Fact]
-    public void Without_a_control_group_the_machine_is_the_bound()
+    public void Without_a_cgroup_the_machine_memory_is_the_limit()
     {
         var memory = new MemoryFiles(_files.Root);
 
@@ -24,7 +24,7 @@ public sealed class MemoryFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_group_of_version_2_counts_what_is_not_cache_of_files()
+    public void Cgroup_v2_usage_excludes_the_file_cache()
     {
         _files.Second("/system.slice/mail.scope");
         _files.Write($"{GroupOfSecond}/memory.max", "1000000\n");
@@ -35,7 +35,7 @@ public sealed class MemoryFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_group_of_version_1_counts_those_below_it_as_well()
+    public void Cgroup_v1_usage_includes_child_groups()
     {
         _files.First("/mail");
         _files.Write($"{GroupOfFirst}/memory.limit_in_bytes", "1000000\n");
@@ -49,7 +49,7 @@ public sealed class MemoryFilesTests : IDisposable
     }
 
     [Fact]
-    public void Groups_around_the_own_one_count_and_none_means_none()
+    public void Parent_cgroups_count_and_unlimited_ones_are_ignored()
     {
         _files.Second("/system.slice/mail.scope");
         _files.Write($"{GroupOfSecond}/memory.max", "max\n");
@@ -64,7 +64,7 @@ public sealed class MemoryFilesTests : IDisposable
     [InlineData("/docker/4711", "/docker/4711")] // cgroup v1 shows the container's path on the host
     [InlineData("/", "/")] // a private cgroup namespace
     [InlineData("/../../elsewhere", "/docker/4711")]
-    public void In_a_container_the_mount_is_the_group(string own, string from)
+    public void In_a_container_the_mount_root_is_the_cgroup(string own, string from)
     {
         _files.Second(own, from);
         _files.Write("sys/fs/cgroup/memory.max", "2000000\n");
@@ -75,7 +75,7 @@ public sealed class MemoryFilesTests : IDisposable
     }
 
     [Fact]
-    public void This_machine_can_be_read()
+    public void The_memory_figures_of_this_machine_are_readable()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "/proc is Linux's");
         var memory = new MemoryFiles();

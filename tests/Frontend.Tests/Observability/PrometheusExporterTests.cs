@@ -89,7 +89,7 @@ public sealed class PrometheusExporterTests : IDisposable
     }
 
     [Fact]
-    public async Task An_observable_series_that_is_not_said_any_more_is_gone()
+    public async Task An_observable_series_disappears_when_it_is_no_longer_reported()
     {
         var lanes = new List<string> { "a", "b" };
         _meter.CreateObservableGauge(
@@ -164,7 +164,7 @@ public sealed class PrometheusExporterTests : IDisposable
     }
 
     [Fact]
-    public async Task The_process_is_described()
+    public async Task Process_metrics_are_exported()
     {
         ProcessMetrics.Observe(_meter);
         var text = await _exporter.ScrapeAsync();
@@ -197,7 +197,7 @@ public sealed class PrometheusExporterTests : IDisposable
     }
 
     [Fact]
-    public async Task An_instrument_that_cannot_be_read_is_left_out_alone()
+    public async Task A_failing_instrument_does_not_affect_the_others()
     {
         var isBroken = false;
         _meter.CreateObservableGauge("mailcluster.broken", () => isBroken ? throw new IOException("gone") : 1);

@@ -30,7 +30,7 @@ public sealed class ResourceWatchTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-12")]
-    public void A_disk_that_fills_is_short_within_a_second_and_well_when_it_is_emptied()
+    public void Low_disk_space_is_detected_within_a_second_and_clears_when_freed()
     {
         using var watch = Watch();
         Assert.False(watch.IsShort);
@@ -53,7 +53,7 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
-    public void What_is_short_at_the_start_is_known_at_the_start()
+    public void A_shortage_is_detected_at_startup()
     {
         _disk = () => new(0, 0);
 
@@ -64,7 +64,7 @@ public sealed class ResourceWatchTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-12")]
-    public void A_container_that_fills_is_short_although_the_process_is_small()
+    public void A_full_container_is_low_on_memory_although_the_process_is_small()
     {
         _files.Second("/mail");
         _files.Write("sys/fs/cgroup/mail/memory.max", "1000000000");
@@ -84,7 +84,7 @@ public sealed class ResourceWatchTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-12")]
-    public void A_process_that_grows_beyond_its_limit_is_short()
+    public void A_process_above_its_limit_is_low_on_memory()
     {
         using var watch = Watch(maxProcessMemory: 64 * 1024 * 1024);
         Assert.False(watch.IsShort);
@@ -99,7 +99,7 @@ public sealed class ResourceWatchTests : IDisposable
     [InlineData(62_000, 0)] // below 95 %
     [InlineData(63_000, 1)]
     [InlineData(70_000, 1)]
-    public async Task Memory_that_can_be_given_back_holds_up_no_mail(long kibibytes, int releases)
+    public async Task Reclaimable_memory_does_not_block_mail(long kibibytes, int releases)
     {
         using var exporter = _services.GetRequiredService<IMeterFactory>().Export();
         _release = () => _files.Process(kibibytes: 50_000);
@@ -113,7 +113,7 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
-    public void Giving_memory_back_is_tried_more_seldom_while_it_does_not_help()
+    public void Memory_reclamation_backs_off_while_it_does_not_help()
     {
         List<double> seconds = [];
         var start = _scheduler.Time.GetTimestamp();
@@ -133,7 +133,7 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
-    public void What_cannot_be_read_is_said_once_and_holds_up_nothing()
+    public void An_unreadable_figure_is_logged_once_and_blocks_nothing()
     {
         _disk = () => throw new IOException("gone");
         _files.Write("proc/meminfo", "nothing that is known\n");
@@ -147,7 +147,7 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
-    public void A_reading_that_fails_for_whatever_cause_is_unknown_and_ends_nothing()
+    public void A_failed_reading_is_unknown_and_does_not_stop_the_watch()
     {
         using var watch = Watch();
         _disk = () => throw new InvalidOperationException("Nobody expected that.");
@@ -162,7 +162,7 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
-    public async Task The_figures_are_metrics()
+    public async Task Resource_figures_are_exported_as_metrics()
     {
         using var exporter = _services.GetRequiredService<IMeterFactory>().Export();
         _disk = () => new(100, 7);
@@ -179,7 +179,7 @@ public sealed class ResourceWatchTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-12")]
-    public async Task A_node_that_is_short_stays_ready_and_says_what_is_short()
+    public async Task A_node_low_on_resources_stays_ready_and_reports_which()
     {
         await using var node = new RunningNode { MinFreeDisk = long.MaxValue };
         await node.InitializeAsync();
@@ -198,7 +198,7 @@ public sealed class ResourceWatchTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task A_node_that_turns_connections_away_stays_ready_and_says_so()
+    public async Task A_node_that_sheds_connections_stays_ready_and_reports_it()
     {
         await using var node = new RunningNode();
         await node.InitializeAsync();

@@ -38,7 +38,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void What_the_example_sets_ahead_of_its_feature_is_listed_once()
+    public void Inactive_settings_in_the_example_are_listed_once()
     {
         var listed = ConfigurationLoader.Load(
             Path.Combine(AppContext.BaseDirectory, "Options", "config.example.json")).NotInForce;
@@ -229,7 +229,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Port_0_may_stand_twice()
+    public void Port_0_may_be_used_twice()
     {
         var options = Load("""{"Smtp":{"Bindings":[{"Endpoint":"127.0.0.1:0"},{"Name":"b","Endpoint":"127.0.0.1:0"}]}}""").Options;
 
@@ -240,11 +240,11 @@ public sealed class ConfigurationTests
     [InlineData("""{"Smtp":{"Bindings":[{"ConnectionTimeout":"00:30:00"}]}}""", "OXSMTP-EV-03")]
     [InlineData("""{"Smtp":{"Bindings":[{"ConnectionInactivityTimeout":"00:00:59"}]}}""", "RFC 5321 §4.5.3.2.7")]
     [InlineData("""{"Pop3":{"MaxCommandSize":254}}""", "CAPA")]
-    public void What_the_standards_do_not_ask_for_is_advice(string section, string advice) =>
+    public void Deviations_from_the_standards_produce_advice(string section, string advice) =>
         Assert.Contains(advice, Assert.Single(Load(section).Advice), StringComparison.Ordinal);
 
     [Fact]
-    public void Every_key_that_is_not_in_force_exists()
+    public void Every_key_listed_as_inactive_exists()
     {
         var keys = ConfigurationLoader.Describe().Select(definition => definition.Key).ToHashSet();
 
@@ -254,7 +254,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void On_PostgreSql_all_of_the_cluster_is_in_force_and_its_port_is_named()
+    public void On_PostgreSql_all_cluster_settings_apply_and_the_port_is_reported()
     {
         var loaded = Load("""
             {"Store":{"Kind":"PostgreSql","ConnectionString":"Host=db"},"Cluster":{"Endpoint":"127.0.0.5:7000"}}
@@ -271,7 +271,7 @@ public sealed class ConfigurationTests
     [InlineData("""{"AdvertisedAddress":"mx1"}""", "MailCluster:Node:AdvertisedAddress", "host:port")]
     [InlineData("""{"AdvertisedAddress":"::1:7000"}""", "MailCluster:Node:AdvertisedAddress", "IPv6 in brackets")]
     [InlineData("""{"AdvertisedAddress":"mx1:0"}""", "MailCluster:Node:AdvertisedAddress", "host:port")]
-    public void What_a_cluster_needs_is_asked_for(string node, string path, string allowed)
+    public void Missing_cluster_settings_are_reported(string node, string path, string allowed)
     {
         var faults = Assert.Throws<ConfigurationFaultException>(
             () => Load($$$"""
@@ -288,7 +288,7 @@ public sealed class ConfigurationTests
     [InlineData("""{"Bucket":"s3://mail","Endpoint":"https://s3.example.test"}""", "Objects:Bucket")]
     [InlineData("""{"Kind":"Directory"}""", "Objects:Directory")]
     [InlineData("""{"Directory":"/srv/objects"}""", "Store:MasterKeyFile")]
-    public void What_an_object_store_needs_is_asked_for(string objects, string path) => Assert.Contains(
+    public void Missing_object_store_settings_are_reported(string objects, string path) => Assert.Contains(
         Assert.Throws<ConfigurationFaultException>(() => Load($$$"""{"Store":{"Objects":{{{objects}}} }}"""))
             .Faults,
         fault => fault.ToString().Contains(path, StringComparison.Ordinal));
@@ -307,7 +307,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void The_documentation_is_what_the_program_prints() =>
+    public void The_configuration_reference_matches_the_generated_text() =>
         GeneratedDocument.AssertIs("configuration.md", Commands.ConfigurationDocument.Write());
 
     private static LoadedConfiguration Load(string section) =>

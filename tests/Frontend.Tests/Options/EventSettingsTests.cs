@@ -118,7 +118,7 @@ public sealed class EventSettingsTests
     [InlineData("MessageRateLimit")]
     [InlineData("MaxInboundConnections")]
     [InlineData("MaxInboundConnectionPerSource")]
-    public void A_limit_may_be_none(string key) => Assert.Null(Values[key](Load((key, "unlimited"))));
+    public void A_limit_can_be_disabled(string key) => Assert.Null(Values[key](Load((key, "unlimited"))));
 
     [Theory]
     [Trait("Requirement", "OXSMTP-EV-18")]

@@ -82,13 +82,13 @@ public sealed class Pop3SettingsTests
     [InlineData("MaxConnections")]
     [InlineData("MaxConnectionFromSingleIP")]
     [InlineData("MaxConnectionsPerUser")]
-    public void A_limit_may_be_none(string key) => Assert.Null(Values[key](Load((key, "unlimited"))));
+    public void A_limit_can_be_disabled(string key) => Assert.Null(Values[key](Load((key, "unlimited"))));
 
     [Theory]
     [Trait("Requirement", "STANXPOP3-E0007")]
     [InlineData("254", true)]
     [InlineData("255", false)]
-    public void Below_255_octets_of_command_an_administrator_is_told_that_there_is_no_CAPA(string size, bool isTold)
+    public void A_command_limit_below_255_bytes_warns_that_CAPA_is_unavailable(string size, bool isTold)
     {
         var advice = LoadAll(("MaxCommandSize", size)).Advice;
         Assert.Equal(isTold, advice.Any(line => line.Contains("CAPA", StringComparison.Ordinal)));
@@ -110,7 +110,7 @@ public sealed class Pop3SettingsTests
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-NV-2.1.2")]
-    public void What_is_set_reaches_the_sessions_of_every_binding()
+    public void Settings_reach_the_sessions_of_every_listener()
     {
         var options = LoadAll(
             ("MaxCommandSize", "100"), ("LoginType", "PlainTextAuthentication"),

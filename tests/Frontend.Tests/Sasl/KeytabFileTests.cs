@@ -23,7 +23,7 @@ public sealed class KeytabFileTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_is_cut_anywhere_gives_what_is_whole()
+    public void A_truncated_file_yields_its_complete_entries()
     {
         byte[] first = Entry("R", "smtp", "a");
         byte[] both = [.. first, .. Entry("R", "pop", "a")];
@@ -37,7 +37,7 @@ public sealed class KeytabFileTests : IDisposable
     }
 
     [Fact]
-    public void Lengths_that_lie_give_nothing()
+    public void Invalid_lengths_yield_no_entries()
     {
         Write([0x7F, 0xFF, 0xFF, 0xFF, 0, 1]);
         Assert.Empty(KeytabFile.ReadPrincipals(_file));
@@ -52,7 +52,7 @@ public sealed class KeytabFileTests : IDisposable
     [InlineData("\x05")]
     [InlineData("\x05\x01")]
     [InlineData("# a text")]
-    public void What_is_no_keytab_is_said_to_be_none(string text)
+    public void A_file_that_is_not_a_keytab_is_reported(string text)
     {
         File.WriteAllText(_file, text);
 

@@ -22,7 +22,7 @@ public sealed class NtlmNegotiateTests
     [InlineData(16, true)]
     [InlineData(39, true)]
     [InlineData(40, false)]
-    public void Only_a_message_too_short_for_it_lacks_it(int length, bool lacks)
+    public void Version_is_missing_only_from_a_message_too_short_to_hold_it(int length, bool lacks)
     {
         Assert.Equal(lacks, NtlmNegotiate.LacksVersion(new byte[length]));
     }

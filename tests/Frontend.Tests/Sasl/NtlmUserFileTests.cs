@@ -17,7 +17,7 @@ public sealed class NtlmUserFileTests
     [InlineData("corp:ann@example.test:pw", ":ann@example.test:pw\n")]
     [InlineData("other.test:ann@example.test:pw", "")]
     [InlineData("# CORP:ann:pw\r\n\r\nCORP:ann\r\nCORP:bob:pw\r\n", "CORP:bob:pw\n:bob@example.test:pw\n")]
-    public void Each_user_stands_there_by_address_too(string users, string copy) =>
+    public void Each_user_is_also_listed_by_address(string users, string copy) =>
         Assert.Equal(copy, NtlmUserFile.WithAddresses(users, Realms));
 
     [Fact]

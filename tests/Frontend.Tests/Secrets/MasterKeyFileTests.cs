@@ -39,7 +39,7 @@ public sealed class MasterKeyFileTests : IDisposable
     [InlineData("000102030405060708090a0b0c0d0e0f", "has 32 hexadecimal digits")]
     [InlineData($"{Hex}\n{Base64}\n", "more than one key")]
     [InlineData("a password of thirty-two letters", "does not contain a key")]
-    public void Anything_else_is_refused_without_being_shown(string text, string cause)
+    public void An_invalid_key_is_refused_without_being_shown(string text, string cause)
     {
         File.WriteAllText(_host.MasterKeyFile, text);
 

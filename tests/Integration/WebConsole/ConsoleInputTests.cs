@@ -97,7 +97,7 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
     [InlineData("/user?address={user}", "limits", "warning=101", "warning", "101")]
     [InlineData("/user/forwarding?address={user}", "save", "targets=nowhere", "targets", "nowhere")]
     [InlineData("/user/reply?address={user}", "save", "text=x&first=2030-01-02&last=2030-01-01", "last", "2030-01-01")]
-    public async Task An_error_stands_beside_its_field_which_keeps_what_was_typed(
+    public async Task An_error_appears_beside_its_field_and_the_input_is_kept(
         string page, string action, string form, string field, string typed)
     {
         ConsoleTenant tenant = await site.AddTenantAsync();

@@ -18,7 +18,7 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
     internal static string SecretOf(string page) => Regex.Match(page, @"\b[A-Z2-7]{32}\b").Value;
 
     [Fact]
-    public async Task A_user_who_must_sets_up_an_app_and_logs_in_with_each_code_once()
+    public async Task A_user_with_a_required_factor_sets_up_an_app_and_uses_each_code_once()
     {
         ConsoleTenant tenant = await site.AddTenantAsync();
         await site.ApiAsync(HttpMethod.Put, $"tenants/{tenant.Name}/second-factor", new { required = true });

@@ -93,7 +93,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     [InlineData("a..test")]
     [InlineData("with space.test")]
     [InlineData("b\u00fccher.test")]
-    public async Task What_is_no_name_is_never_asked_for(string name)
+    public async Task An_invalid_name_is_never_queried(string name)
     {
         var answer = await Lookup().ExchangersAsync(name, Stop);
 
@@ -106,7 +106,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     [InlineData(DnsFault.Refused, 2)]
     [InlineData(DnsFault.WrongId, 2)]
     [InlineData(DnsFault.Silent, 2)]
-    public async Task A_server_that_says_nothing_is_asked_as_often_as_the_options_say(DnsFault fault, int tries)
+    public async Task An_unresponsive_server_is_retried_as_configured(DnsFault fault, int tries)
     {
         _dns.Add("example.test", "192.0.2.1");
         _dns.SetFault("example.test", fault);
@@ -120,7 +120,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Octets_that_are_no_message_are_no_answer()
+    public async Task A_malformed_response_is_not_an_answer()
     {
         _dns.SetFault("example.test", DnsFault.Garbage);
 
@@ -185,7 +185,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-2181")]
-    public async Task Aliases_are_followed_and_a_missing_end_is_no_such_name()
+    public async Task CNAMEs_are_followed_and_a_missing_target_is_NXDOMAIN()
     {
         _dns.AddAlias("www.test", "host.test");
         _dns.Add("host.test", "192.0.2.1");
@@ -200,7 +200,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Aliases_that_make_a_loop_leave_it_open_whether_the_name_exists()
+    public async Task A_CNAME_loop_gives_an_indeterminate_result()
     {
         _dns.AddAlias("a.test", "b.test");
         _dns.AddAlias("b.test", "a.test");
@@ -236,7 +236,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     [InlineData(0xFFFFFFFFu, 10)]
     [Trait("Requirement", "EX07-RFC-2181")]
     [Trait("Requirement", "EX07-RFC-1035")]
-    public async Task Answers_are_kept_for_their_lifetime_within_bounds(uint lifetime, int seconds)
+    public async Task Answers_are_cached_for_their_TTL_within_bounds(uint lifetime, int seconds)
     {
         _dns.Add("example.test", "192.0.2.1");
         _dns.SetLifetime("example.test", lifetime);
@@ -256,7 +256,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task That_there_is_none_is_kept_too_but_not_for_long()
+    public async Task Negative_answers_are_cached_briefly()
     {
         _dns.SetLifetime("other.test", 86_400);
         var lookup = Lookup();
@@ -269,7 +269,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_failure_is_forgotten_after_seconds()
+    public async Task A_failure_is_cached_only_for_seconds()
     {
         _dns.AddExchanger("example.test", 10, "mx.example.test");
         _dns.SetFault("example.test", DnsFault.ServerFailure);
@@ -286,7 +286,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task At_the_bound_unused_answers_go()
+    public async Task A_full_cache_evicts_unused_answers()
     {
         _dns.Add("used.test", "192.0.2.1");
         var lookup = Lookup(new DnsOptions { AnswersMax = 4, Timeout = Patient });
@@ -303,7 +303,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_lookup_that_is_given_up_ends_and_leaves_nothing_behind()
+    public async Task A_cancelled_lookup_ends_and_leaves_no_state()
     {
         var answerable = new TaskCompletionSource();
         _dns.Add("example.test", "192.0.2.1");
@@ -339,7 +339,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_answer_that_comes_too_late_is_a_failure_for_now_and_is_taken_for_no_other_question()
+    public async Task An_answer_after_the_timeout_fails_temporarily_and_matches_no_other_query()
     {
         var answerable = new TaskCompletionSource();
         _dns.Add("slow.test", "192.0.2.1");
@@ -360,7 +360,7 @@ public sealed class DnsLookupTests : IAsyncDisposable
 
     /// <summary>Only reads the list of servers, and sends no query to them.</summary>
     [Fact]
-    public void The_systems_servers_are_those_of_its_file_and_no_others()
+    public void System_resolvers_come_only_from_resolv_conf()
     {
         const string File = "/etc/resolv.conf";
         var expected = (System.IO.File.Exists(File) ? System.IO.File.ReadAllLines(File) : [])

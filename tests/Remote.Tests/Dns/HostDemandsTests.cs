@@ -37,7 +37,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_enforced_policy_leaves_out_whom_it_does_not_name_and_has_the_others_verified()
+    public async Task An_enforced_policy_excludes_unlisted_hosts_and_verifies_the_others()
     {
         SetPolicy("enforce", "b.test");
 
@@ -60,7 +60,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
     [Theory]
     [InlineData("testing", 1)]
     [InlineData("none", 0)]
-    public async Task Other_policies_change_nothing_and_tests_are_counted(string mode, int counted)
+    public async Task Unenforced_policies_change_nothing_and_testing_mode_is_counted(string mode, int counted)
     {
         SetPolicy(mode, "b.test");
 
@@ -156,7 +156,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_whose_tlsa_records_cannot_be_had_gets_no_mail_now()
+    public async Task A_failed_tlsa_lookup_defers_mail_for_that_host()
     {
         Sign("example.test", "a.test", "b.test");
         _dns.SetFault("_25._tcp.a.test", DnsFault.ServerFailure);
@@ -167,7 +167,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Dane_goes_before_a_policy_and_can_be_switched_off()
+    public async Task Dane_takes_precedence_over_MTA_STS_and_can_be_disabled()
     {
         Sign("example.test", "a.test", "_25._tcp.a.test");
         _dns.AddTlsa("_25._tcp.a.test", 2, 0, 1, Digest);

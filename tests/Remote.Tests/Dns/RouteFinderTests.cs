@@ -37,7 +37,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Equal_exchangers_take_turns_that_the_source_of_randomness_decides()
+    public async Task MX_hosts_of_equal_preference_are_shuffled()
     {
         string[] equal = ["a.test", "b.test", "c.test"];
         _dns.AddExchanger("example.test", 5, "first.test");
@@ -63,7 +63,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_null_exchanger_means_that_the_domain_takes_no_mail()
+    public async Task A_null_MX_means_that_the_domain_accepts_no_mail()
     {
         _dns.AddExchanger("example.test", 0, "");
 
@@ -71,7 +71,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_null_exchanger_beside_others_is_passed_over()
+    public async Task A_null_MX_among_other_records_is_ignored()
     {
         _dns.AddExchanger("example.test", 0, "");
         _dns.AddExchanger("example.test", 10, "a.test");
@@ -97,7 +97,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_domain_that_does_not_exist_is_refused_for_good() =>
+    public async Task A_nonexistent_domain_is_a_permanent_failure() =>
         await RefusedAsync("other.test", "5.1.2", "does not exist");
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     [Theory]
     [InlineData("example.test")]
     [InlineData("a.test")]
-    public async Task Without_an_answer_of_dns_the_mail_waits(string failing)
+    public async Task A_dns_failure_defers_the_mail(string failing)
     {
         _dns.AddExchanger("example.test", 10, "a.test");
         _dns.SetFault(failing, DnsFault.ServerFailure);
@@ -131,7 +131,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     [InlineData(FamilyOrder.V4First, "192.0.2.1 2001:db8::1 192.0.2.2 2001:db8::2")]
     [InlineData(FamilyOrder.V4Only, "192.0.2.1 192.0.2.2 192.0.2.3")]
     [InlineData(FamilyOrder.V6Only, "2001:db8::1 2001:db8::2 2001:db8::3")]
-    public async Task Both_kinds_of_addresses_are_among_those_tried(FamilyOrder families, string expected)
+    public async Task Both_ipv4_and_ipv6_addresses_are_tried(FamilyOrder families, string expected)
     {
         _dns.Add("example.test", "192.0.2.1", "192.0.2.2", "192.0.2.3", "2001:db8::1", "2001:db8::2", "2001:db8::3");
 
@@ -156,7 +156,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Only_exchangers_better_than_ourselves_get_mail()
+    public async Task Only_MX_hosts_preferred_over_this_server_get_mail()
     {
         _dns.AddExchanger("example.test", 10, "a.test");
         _dns.AddExchanger("example.test", 20, "mx.ours.test");
@@ -176,7 +176,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Our_own_address_behind_another_name_is_known_too()
+    public async Task Our_own_address_is_recognized_under_another_name()
     {
         _dns.AddExchanger("example.test", 10, "a.test");
         _dns.AddExchanger("example.test", 20, "mail.customer.test");
@@ -210,7 +210,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     [InlineData("::127.0.0.1", "loopback")]
     [InlineData("64:ff9b::10.0.0.1", "private")]
     [InlineData("2002:7f00:1::", "loopback")]
-    public async Task Addresses_that_no_host_elsewhere_can_have_are_left_out(string address, string kind)
+    public async Task Special_purpose_addresses_are_excluded(string address, string kind)
     {
         _dns.Add("bad.test", address);
         _dns.Add("mixed.test", address, "192.0.2.1");
@@ -256,7 +256,8 @@ public sealed class RouteFinderTests : IAsyncDisposable
     [InlineData("other.test", 0, "all")]
     [InlineData("other.test", 7, "all-of-tenant")]
     [InlineData("[192.0.2.1]", 0, "all")]
-    public async Task The_most_special_route_wins_and_of_two_the_tenants(string domain, long tenant, string expected)
+    public async Task The_most_specific_route_wins_and_the_tenants_route_wins_a_tie(
+        string domain, long tenant, string expected)
     {
         Route Of(string fits, long? of, string host) =>
             new(fits, of is { } id ? new TenantId(id) : null, [new SmartHost(host)]);
@@ -278,7 +279,7 @@ public sealed class RouteFinderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Relays_keep_their_order_and_what_the_operator_says_of_them()
+    public async Task Relays_keep_their_order_and_configured_options()
     {
         var login = new RemoteLogin("user", "secret");
         var options = new RouteOptions

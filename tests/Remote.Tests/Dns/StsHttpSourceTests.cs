@@ -33,7 +33,7 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_policy_comes_from_the_well_known_place() =>
+    public async Task The_policy_is_fetched_from_the_well_known_URL() =>
         Assert.Equal(Policy, await Source().FetchAsync("example.test"));
 
     [Theory]
@@ -75,7 +75,7 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_never_ends_is_given_up_after_the_time_out()
+    public async Task An_endless_response_times_out()
     {
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _host.Answer = async context =>
@@ -96,7 +96,7 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_certificate_must_be_for_the_name_and_of_a_known_authority()
+    public async Task The_certificate_must_match_the_name_and_have_a_trusted_CA()
     {
         _dns.Add("mta-sts.other.test", "127.0.0.1");
 

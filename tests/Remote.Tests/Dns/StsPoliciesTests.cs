@@ -72,7 +72,7 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_store_that_is_away_stops_only_domains_of_which_nothing_is_known_in_memory()
+    public async Task A_store_outage_affects_only_uncached_domains()
     {
         _dns.Remove("_mta-sts.example.test");
         Assert.Null(await FindAsync());
@@ -125,7 +125,7 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task After_a_failure_there_is_a_pause()
+    public async Task A_failed_fetch_starts_a_backoff()
     {
         Assert.Null(await FindAsync());
         _texts.Text = Policy("a.test");
@@ -139,7 +139,7 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Who_asks_at_the_same_time_waits_for_one_fetch_and_may_leave()
+    public async Task Concurrent_callers_share_one_fetch_and_can_cancel()
     {
         _texts.Text = Policy("a.test");
         var answerable = _texts.Hold();

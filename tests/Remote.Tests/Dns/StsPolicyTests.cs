@@ -62,7 +62,7 @@ public sealed class StsPolicyTests
     [InlineData("x.wild.test", true)]
     [InlineData("wild.test", false)]
     [InlineData("y.x.wild.test", false)]
-    public void A_star_stands_for_one_label(string host, bool expected)
+    public void A_wildcard_matches_one_label(string host, bool expected)
     {
         Assert.True(StsPolicy.TryParse(
             "version: STSv1\nmode: enforce\nmx: A.test\nmx: *.wild.test\nmax_age: 1", out var policy));
@@ -85,7 +85,7 @@ public sealed class StsPolicyTests
         Assert.Equal(expected, StsPolicy.IdOf([.. texts.Split('|')]));
 
     [Fact]
-    public void Whatever_comes_is_read_or_refused_and_what_was_read_can_be_written_and_read_again()
+    public void Any_input_is_refused_or_parses_and_round_trips()
     {
         var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { Length: > 0 } text
             ? int.Parse(text, CultureInfo.InvariantCulture)

@@ -35,7 +35,7 @@ public sealed class LdapNameTests
     [InlineData("ldap://example.test/dc=example", null)]
     [InlineData("ldap://ann@example.test", null)]
     [InlineData("ldap://example.test:0", null)]
-    public void A_server_is_read_as_people_write_it(string text, string? server) =>
+    public void A_server_address_is_parsed_in_common_forms(string text, string? server) =>
         Assert.Equal(server, LdapServer.Parse(text)?.ToString());
 
     [Fact]

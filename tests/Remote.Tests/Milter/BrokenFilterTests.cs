@@ -25,7 +25,7 @@ public sealed class BrokenFilterTests
     [InlineData('E', @"hX Spam\x00no\x00")]
     [InlineData('E', @"i\x00\x00")]
     [InlineData('E', @"hX-Spam\x00no\x00more")]
-    public async Task An_answer_that_does_not_fit_is_a_failure(char command, string answer)
+    public async Task An_invalid_response_is_a_failure(char command, string answer)
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -37,7 +37,7 @@ public sealed class BrokenFilterTests
 
     /// <summary>Otherwise the "continue" for one step would be mistaken for the final verdict.</summary>
     [Fact]
-    public async Task An_answer_to_a_question_that_was_not_asked_is_a_failure()
+    public async Task An_unsolicited_response_is_a_failure()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -67,7 +67,7 @@ public sealed class BrokenFilterTests
     [InlineData("c")]
     [InlineData(@"O\x00\x00\x00\x06")]
     [InlineData(@"O\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00\x00\x00")]
-    public async Task Options_that_cannot_be_are_a_failure(string answer)
+    public async Task Invalid_negotiation_options_are_a_failure(string answer)
     {
         await using var filter = new ScriptedFilter(async side =>
         {
@@ -80,7 +80,7 @@ public sealed class BrokenFilterTests
     }
 
     [Fact]
-    public async Task Half_a_packet_and_the_end_is_a_filter_that_went_away()
+    public async Task A_truncated_packet_means_the_milter_is_unavailable()
     {
         await using var filter = new ScriptedFilter(async side =>
         {
@@ -92,7 +92,7 @@ public sealed class BrokenFilterTests
     }
 
     [Fact]
-    public async Task Nobody_there_is_a_filter_that_is_away()
+    public async Task A_refused_connection_means_the_milter_is_unavailable()
     {
         var filter = new ScriptedFilter(ScriptedFilter.Answering());
         var address = filter.Address;
@@ -110,7 +110,7 @@ public sealed class BrokenFilterTests
     [InlineData('O', 30)]
     [InlineData('M', 30)]
     [InlineData('E', 120)]
-    public async Task A_silent_filter_is_waited_for_as_long_as_it_has(char silentAt, int seconds)
+    public async Task An_unresponsive_milter_times_out(char silentAt, int seconds)
     {
         var time = new ManualTime();
         var isSilent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -144,7 +144,7 @@ public sealed class BrokenFilterTests
     }
 
     [Fact]
-    public async Task A_caller_that_gives_up_is_no_failure_of_the_filter()
+    public async Task Cancellation_is_not_a_milter_failure()
     {
         using var given = new CancellationTokenSource();
         await using var filter = new ScriptedFilter(async side =>

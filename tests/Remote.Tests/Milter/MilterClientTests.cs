@@ -51,7 +51,7 @@ public sealed class MilterClientTests
 
     /// <summary>Covers the flags SMFIP_NO*, SMFIP_NR_* and SMFIP_HDR_LEADSPC.</summary>
     [Fact]
-    public async Task What_a_filter_does_not_want_is_not_said_and_what_it_does_not_answer_not_waited_for()
+    public async Task Negotiated_steps_are_skipped_and_no_reply_steps_are_not_awaited()
     {
         const uint steps = 0x02 | 0x200 | 0x10 | 0x80 | 0x8000 | 0x10_0000;
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(steps: steps));
@@ -90,7 +90,7 @@ public sealed class MilterClientTests
     [InlineData('E', "d", typeof(MilterVerdict.Discard))]
     [InlineData('C', "a", typeof(MilterVerdict.Pass))]
     [InlineData('N', "a", typeof(MilterVerdict.Pass))]
-    public async Task A_filter_that_has_seen_enough_is_shown_no_more(char command, string answer, Type verdict)
+    public async Task An_early_accept_ends_the_conversation(char command, string answer, Type verdict)
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -104,7 +104,7 @@ public sealed class MilterClientTests
     }
 
     [Fact]
-    public async Task Changes_come_before_the_last_word()
+    public async Task Modifications_precede_the_final_verdict()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -139,7 +139,7 @@ public sealed class MilterClientTests
     }
 
     [Fact]
-    public async Task Another_body_comes_in_pieces_between_other_changes()
+    public async Task A_replacement_body_arrives_in_chunks_between_other_changes()
     {
         await using var filter = new ScriptedFilter(ScriptedFilter.Answering(new Dictionary<char, string[]>
         {
@@ -173,7 +173,7 @@ public sealed class MilterClientTests
     [Theory]
     [InlineData(@"y550 5.7.1 No\x00", null)]
     [InlineData(@"y450 4.7.1 Later\x00", "450 4.7.1 Later")]
-    public async Task One_refused_recipient_is_left_out_and_one_put_off_puts_off_the_message(
+    public async Task A_rejected_recipient_is_dropped_and_a_deferred_one_defers_the_message(
         string answer, string? reply)
     {
         await using var filter = new ScriptedFilter(async side =>
@@ -208,7 +208,7 @@ public sealed class MilterClientTests
     }
 
     [Fact]
-    public async Task A_body_comes_in_pieces_until_the_filter_has_enough()
+    public async Task The_body_is_sent_in_chunks_until_the_milter_skips()
     {
         var octets = Encoding.ASCII.GetBytes("A: b\r\n\r\n" + new string('x', 200_000));
         await using var patient = new ScriptedFilter(ScriptedFilter.Answering());
@@ -265,7 +265,7 @@ public sealed class MilterClientTests
     }
 
     [Fact]
-    public async Task A_kept_connection_that_the_filter_has_closed_is_made_anew()
+    public async Task A_pooled_connection_closed_by_the_milter_is_reopened()
     {
         await using var filter = new ScriptedFilter(async side =>
         {

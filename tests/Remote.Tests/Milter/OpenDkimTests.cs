@@ -35,7 +35,7 @@ public sealed class OpenDkimTests : IDisposable
     }
 
     [Fact]
-    public async Task What_opendkim_signs_verifies()
+    public async Task An_opendkim_signature_verifies()
     {
         Assert.SkipUnless(File.Exists(Program), "opendkim is not installed: sudo apt-get install -y opendkim");
         using var client = Start();

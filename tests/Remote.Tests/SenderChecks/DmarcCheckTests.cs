@@ -25,7 +25,7 @@ public sealed class DmarcCheckTests
     [InlineData("example.com", "p=moo; rua=mailto:a@example.com", DmarcRequest.Nothing)]
     [InlineData("example.com", "p=moo; rua=moo, mailto:a@example.com!10m", DmarcRequest.Nothing)]
     [InlineData("a.example.com", "p=reject; sp=moo; rua=mailto:a@example.com", DmarcRequest.Nothing)]
-    public async Task A_fail_has_what_the_record_asks_for(string author, string tags, DmarcRequest expected)
+    public async Task A_fail_carries_the_policy_of_the_record(string author, string tags, DmarcRequest expected)
     {
         _zone.Txt("_dmarc.example.com", "v=DMARC1; " + tags).Host("a.example.com", "192.0.2.1");
         var verdict = await CheckAsync(author);
@@ -37,7 +37,7 @@ public sealed class DmarcCheckTests
     [InlineData("texts.example.com", DmarcRequest.Quarantine)]
     [InlineData("below.example.com", DmarcRequest.Quarantine)]
     [InlineData("no.example.com", DmarcRequest.Reject)]
-    public async Task Only_a_name_that_dns_does_not_know_is_missing(string author, DmarcRequest expected)
+    public async Task Only_NXDOMAIN_counts_as_a_nonexistent_domain(string author, DmarcRequest expected)
     {
         _zone.Txt("_dmarc.example.com", "v=DMARC1; p=none; sp=quarantine; np=reject").Txt("texts.example.com", "moo")
             .Txt("a.below.example.com", "moo");
@@ -69,7 +69,7 @@ public sealed class DmarcCheckTests
     }
 
     [Fact]
-    public async Task Two_records_at_one_name_are_none()
+    public async Task Two_records_at_one_name_are_ignored()
     {
         _zone.Txt("_dmarc.a.example.com", "v=DMARC1; p=none", "v=DMARC1; p=none")
             .Txt("_dmarc.example.com", "v=DMARC1; p=reject");
@@ -110,7 +110,8 @@ public sealed class DmarcCheckTests
     [Theory]
     [InlineData("example.com", OriginResult.TempError)]
     [InlineData("evil.example", OriginResult.Fail)]
-    public async Task Only_an_open_check_of_the_author_himself_keeps_a_fail_back(string name, OriginResult expected)
+    public async Task Only_a_temporary_error_of_the_authors_own_domain_prevents_a_fail(
+        string name, OriginResult expected)
     {
         _zone.Txt("_dmarc.example.com", "v=DMARC1; p=reject");
         var verdict = await CheckAsync(
@@ -121,7 +122,7 @@ public sealed class DmarcCheckTests
     [Theory]
     [InlineData("_dmarc.a.example.com", OriginResult.TempError)]
     [InlineData("_dmarc.com", OriginResult.Fail)]
-    public async Task A_silent_server_matters_where_a_policy_may_be(string silent, OriginResult expected)
+    public async Task A_dns_timeout_matters_only_where_a_policy_could_exist(string silent, OriginResult expected)
     {
         _zone.Txt("_dmarc.example.com", "v=DMARC1; p=reject").Silent.Add(silent);
         Assert.Equal(expected, (await CheckAsync("a.example.com")).Code);
@@ -133,7 +134,7 @@ public sealed class DmarcCheckTests
     [Theory]
     [InlineData("a.b.example.com", "_dmarc.b.example.com")]
     [InlineData("example.com", "_dmarc.mail.example.com")]
-    public async Task With_a_silent_name_on_the_way_there_is_neither_pass_nor_fail(string author, string silent)
+    public async Task A_dns_timeout_in_the_tree_walk_gives_neither_pass_nor_fail(string author, string silent)
     {
         _zone.Txt("_dmarc.example.com", "v=DMARC1; p=reject").Silent.Add(silent);
         var verdict = await CheckAsync(

@@ -43,7 +43,7 @@ public sealed class OriginCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task A_forged_author_is_refused_as_his_domain_asks()
+    public async Task A_forged_author_is_rejected_according_to_the_domain_policy()
     {
         var report = await CheckAsync(Mail, client: "203.0.113.9");
         Assert.Equal(
@@ -80,7 +80,7 @@ public sealed class OriginCheckTests : IDisposable
 
     /// <summary>A forger must not be able to avoid the DMARC verdict by using a slow name server.</summary>
     [Fact]
-    public async Task Names_of_a_silent_stranger_do_not_excuse_a_forged_author()
+    public async Task Dns_timeouts_of_unrelated_domains_do_not_excuse_a_forged_author()
     {
         _zone.Delay = (name, end) =>
             name.EndsWith("slow.example", StringComparison.Ordinal) ? NeverAsync(end) : Task.CompletedTask;
@@ -118,7 +118,7 @@ public sealed class OriginCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task The_callers_wish_to_stop_is_followed()
+    public async Task Cancellation_stops_the_check()
     {
         _zone.Delay = (_, end) => NeverAsync(end);
         using var stop = new CancellationTokenSource();
@@ -143,7 +143,7 @@ public sealed class OriginCheckTests : IDisposable
     [InlineData("a; dmarc=pass (")]
     [InlineData("\\")]
     [InlineData("ä\u0000")]
-    public async Task Foreign_text_stays_within_its_value(string text)
+    public async Task Untrusted_text_cannot_escape_its_header_value(string text)
     {
         var report = await CheckAsync(Mail, "203.0.113.9", reversePath: text + "@example.com", helo: text);
         var field = Encoding.ASCII.GetString(report.Field.Span);

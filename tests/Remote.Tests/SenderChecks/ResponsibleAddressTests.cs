@@ -25,7 +25,7 @@ public sealed class ResponsibleAddressTests
     [InlineData("Received: x|Resent-From: r@x.test|Resent-Sender: s@x.test", "resent-sender s@x.test")]
     [InlineData("Resent-From: |Received: x|Resent-Sender: s@x.test", "resent-sender s@x.test")]
     [InlineData("Resent-From: r@x.test, q@x.test|From: a@x.test", null)]
-    public async Task The_address_is_chosen_as_the_steps_say(string fields, string? expected)
+    public async Task The_responsible_address_is_chosen_by_RFC_4407(string fields, string? expected)
     {
         var message = new MemoryOctets(fields.Replace("|", "\r\n", StringComparison.Ordinal) + "\r\n\r\n");
         var head = await MessageHead.ReadAsync(message, 1024, TestContext.Current.CancellationToken);
@@ -40,6 +40,6 @@ public sealed class ResponsibleAddressTests
     [InlineData("spf2.0/mfrom,PRA ?all", " ?all")]
     [InlineData("spf2.0/mfrom ?all|v=spf1 -all", "")]
     [InlineData("spf2.0/pra ?all|spf2.0/mfrom,pra -all", " ?all| -all")]
-    public void Its_own_records_are_preferred(string records, string expected) =>
+    public void Sender_id_records_are_preferred_over_spf_records(string records, string expected) =>
         Assert.Equal(expected, string.Join('|', SpfSelection.Of([.. records.Split('|')], SpfScope.ResponsibleAddress)));
 }

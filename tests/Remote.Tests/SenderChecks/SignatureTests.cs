@@ -29,7 +29,7 @@ public sealed class SignatureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Signatures_of_dkimpy_hold(string kind)
+    public async Task Signatures_of_dkimpy_verify(string kind)
     {
         var message = Encoding.Latin1.GetBytes(SignedMessages.ByKind[kind]);
         foreach (var pieceMax in new[] { int.MaxValue, 1, 7 })
@@ -42,7 +42,7 @@ public sealed class SignatureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_changed_letter_breaks_them(string kind)
+    public async Task A_modified_message_fails_verification(string kind)
     {
         var message = SignedMessages.ByKind[kind];
         var author = message.LastIndexOf("ann@example.com", StringComparison.Ordinal);
@@ -56,7 +56,7 @@ public sealed class SignatureTests
     [InlineData(DkimCanonicalizationAlgorithm.Simple, "text\r\n\r\n")]
     [InlineData(DkimCanonicalizationAlgorithm.Relaxed, " \t a  b \t\r\n \r\nc\r\n \t\r\n")]
     [InlineData(DkimCanonicalizationAlgorithm.Relaxed, "")]
-    public async Task Signatures_of_mimekit_hold(DkimCanonicalizationAlgorithm form, string body) =>
+    public async Task Signatures_of_mimekit_verify(DkimCanonicalizationAlgorithm form, string body) =>
         Assert.Equal((OriginResult.Pass, ""), await SignAndCheckAsync(body, x =>
         {
             x.BodyCanonicalizationAlgorithm = form;
@@ -71,7 +71,7 @@ public sealed class SignatureTests
             "text\r\n", x => x.SignaturesExpireAfter = TimeSpan.FromHours(1), TimeSpan.FromHours(2)));
 
     [Fact]
-    public async Task Text_behind_the_signed_part_is_not_accepted()
+    public async Task Text_after_the_signed_length_is_not_accepted()
     {
         var message = SignedMessages.ByKind["signed in part"];
         Assert.Equal(OriginResult.Pass, (await CheckAsync(message)).Single().Code);
@@ -108,7 +108,7 @@ public sealed class SignatureTests
     }
 
     [Fact]
-    public async Task Of_1000_signatures_the_authors_own_is_among_the_checked()
+    public async Task The_authors_signature_is_checked_among_1000_others()
     {
         var other = "DKIM-Signature: v=1; a=rsa-sha256; d=other.example; s=s; h=from; bh=AAAA; b=AAAA\r\n";
         var message = string.Concat(Enumerable.Repeat(other, 1000)) + SignedMessages.ByKind["relaxed"];
@@ -119,7 +119,7 @@ public sealed class SignatureTests
     }
 
     [Fact]
-    public async Task A_chain_of_dkimpy_holds_until_it_is_touched()
+    public async Task An_ARC_chain_of_dkimpy_verifies_until_it_is_modified()
     {
         var message = SignedMessages.ByKind["ARC"];
         var verdict = await ChainAsync(message);
@@ -138,7 +138,7 @@ public sealed class SignatureTests
     }
 
     [Fact]
-    public async Task A_chain_of_mimekit_holds()
+    public async Task An_ARC_chain_of_mimekit_verifies()
     {
         var message = MimeMessage.Load(
             new MemoryStream("From: a@example.com\r\nSubject: x\r\n\r\ntext\r\n"u8.ToArray()),

@@ -88,7 +88,7 @@ public sealed class SpfCheckTests
     [Theory]
     [InlineData(10, OriginResult.Pass)]
     [InlineData(11, OriginResult.PermError)]
-    public async Task Ten_terms_may_ask_dns(int terms, OriginResult expected)
+    public async Task At_most_ten_terms_may_query_dns(int terms, OriginResult expected)
     {
         _zone.Txt("example.com", "v=spf1" + string.Concat(Enumerable.Repeat(" a:other.example.com", terms - 1)) + " a")
             .Host("other.example.com", "203.0.113.1").Host("example.com", "192.0.2.1");
@@ -98,7 +98,7 @@ public sealed class SpfCheckTests
     [Theory]
     [InlineData(2, OriginResult.Pass)]
     [InlineData(3, OriginResult.PermError)]
-    public async Task Two_terms_may_find_nothing(int terms, OriginResult expected)
+    public async Task At_most_two_void_lookups_are_allowed(int terms, OriginResult expected)
     {
         _zone.Txt("example.com", "v=spf1" + string.Concat(Enumerable.Repeat(" a:no.example.com", terms)) + " +all");
         Assert.Equal(expected, (await CheckAsync()).Code);
@@ -125,7 +125,7 @@ public sealed class SpfCheckTests
     [InlineData("ptr a:no.example.com", OriginResult.Pass)]
     [InlineData("ptr ptr ptr ptr", OriginResult.Pass)]
     [InlineData("ptr a:no.example.com a:no.example.com", OriginResult.PermError)]
-    public async Task A_client_without_names_is_a_term_that_finds_nothing(string terms, OriginResult expected)
+    public async Task A_client_without_a_PTR_record_counts_as_a_void_lookup(string terms, OriginResult expected)
     {
         _zone.Txt("example.com", $"v=spf1 {terms} +all");
         Assert.Equal(expected, (await CheckAsync()).Code);
@@ -142,7 +142,7 @@ public sealed class SpfCheckTests
     [Theory]
     [InlineData(10, OriginResult.Fail)]
     [InlineData(11, OriginResult.PermError)]
-    public async Task Ten_hosts_of_an_mx_are_asked_for(int hosts, OriginResult expected)
+    public async Task At_most_ten_mx_hosts_are_queried(int hosts, OriginResult expected)
     {
         _zone.Txt("example.com", "v=spf1 mx -all")
             .Mx("example.com", [.. Enumerable.Range(0, hosts).Select(x => $"mx{x}.example.com")]);
@@ -155,7 +155,7 @@ public sealed class SpfCheckTests
     }
 
     [Fact]
-    public async Task Of_many_names_of_an_address_ten_count()
+    public async Task Only_ten_PTR_names_are_considered()
     {
         _zone.Txt("example.com", "v=spf1 ptr -all")
             .Ptr("192.0.2.1", [.. Enumerable.Range(0, 50).Select(x => $"h{x}.example.net"), "h.example.com"])
@@ -165,7 +165,7 @@ public sealed class SpfCheckTests
     }
 
     [Fact]
-    public async Task A_fail_has_the_text_that_the_domain_wants_to_be_read()
+    public async Task A_fail_includes_the_explanation_of_the_domain()
     {
         _zone.Txt("example.com", "v=spf1 -all exp=why.%{d}")
             .Txt("why.example.com", "%{i} (%{p}) is no host of %{o}, says %{r} at %{t}");
@@ -183,7 +183,7 @@ public sealed class SpfCheckTests
     [InlineData("j\u00F6rg@example.com", "%{s} is nobody", null)]
     [InlineData("j\u00F6rg@example.com", "%{L} is nobody", "j%C3%B6rg is nobody")]
     [InlineData("a@b\u00FCcher.example", "%{s} is nobody", "a@xn--bcher-kva.example is nobody")]
-    public async Task A_text_that_no_reply_can_have_is_left_out(string sender, string text, string? expected)
+    public async Task An_explanation_that_is_invalid_in_a_reply_is_omitted(string sender, string text, string? expected)
     {
         _zone.Txt("example.com", "v=spf1 -all exp=why.example.com").Txt("why.example.com", text)
             .Txt("xn--bcher-kva.example", "v=spf1 -all exp=why.example.com");

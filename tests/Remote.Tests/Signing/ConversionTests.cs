@@ -21,7 +21,7 @@ public sealed class ConversionTests
     [InlineData(From + "\r\n" + Text, SmtpBodyKind.EightBitMime, true)]
     [InlineData(From + "\r\n" + Text, SmtpBodyKind.SevenBit, false)]
     [InlineData(From + "\r\nplain\r\n", SmtpBodyKind.EightBitMime, false)]
-    public async Task What_is_declared_or_labelled_as_8_bit_text_is_encoded_for_a_host_that_does_not_take_it(
+    public async Task Eight_bit_text_is_encoded_for_a_host_without_8BITMIME(
         string message, SmtpBodyKind kind, bool isConverted)
     {
         var run = new SigningRun();
@@ -55,7 +55,7 @@ public sealed class ConversionTests
         + "--b\r\nContent-Type: text/plain\r\nContent-Transfer-Encoding: 8bit\r\n\r\n" + Text
         + "\r\n--b\r\nContent-Type: application/pgp-signature\r\n\r\nx\r\n--b--\r\n",
         SmtpBodyKind.EightBitMime, "5.6.3")]
-    public async Task What_somebody_signed_is_not_converted(string message, SmtpBodyKind kind, string status)
+    public async Task Signed_content_is_not_converted(string message, SmtpBodyKind kind, string status)
     {
         var run = new SigningRun();
         var text = await run.PrepareAsync(Store(run, message, kind), SigningRun.Old);
@@ -145,7 +145,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public async Task An_address_in_UTF_8_has_no_other_form()
+    public async Task A_UTF_8_address_cannot_be_downgraded()
     {
         var run = new SigningRun();
         var header = Store(run, "From: j\u00F6rg@example.test\r\n\r\nx\r\n", SmtpBodyKind.EightBitMime);
@@ -169,7 +169,7 @@ public sealed class ConversionTests
     }
 
     [Fact]
-    public async Task Whatever_a_message_looks_like_it_is_converted_and_verifies_or_is_refused()
+    public async Task Any_message_is_either_refused_or_converted_with_a_valid_signature()
     {
         var run = new SigningRun();
         var (converted, refused) = (0, 0);

@@ -23,7 +23,7 @@ public sealed class DomainRecordsTests
         ["mx1.host.test A 192.0.2.1", "mx1.host.test AAAA 2001:db8::1", "mx2.host.test A 192.0.2.2"];
 
     [Fact]
-    public async Task What_is_wanted_is_right_once_it_is_published()
+    public async Task Recommended_records_pass_the_check_once_published()
     {
         var wanted = await CheckAsync();
         Assert.All(wanted, record => Assert.Equal((RecordState.Missing, ""), (record.State, record.Found)));
@@ -54,7 +54,7 @@ public sealed class DomainRecordsTests
     [InlineData(RecordState.Unknown, "0 1 993 away.elsewhere.test.")]
     [InlineData(RecordState.Different, "0 0 0 .")]
     [InlineData(RecordState.Missing)]
-    public async Task Mail_programs_find_the_server_by_its_record(RecordState expected, params string[] values) =>
+    public async Task Mail_clients_find_the_server_by_its_SRV_record(RecordState expected, params string[] values) =>
         Assert.Equal(
             expected,
             (await CheckAsync([
@@ -68,7 +68,8 @@ public sealed class DomainRecordsTests
     [InlineData(RecordState.Different, "5 filter.elsewhere.test.", "10 mx1.host.test.")]
     [InlineData(RecordState.Different, "0 .")]
     [InlineData(RecordState.Unknown, "10 away.elsewhere.test.")]
-    public async Task Mail_comes_here_by_whatever_name(RecordState expected, params string[] values) => Assert.Equal(
+    public async Task An_MX_record_may_point_here_under_any_name(RecordState expected, params string[] values) =>
+        Assert.Equal(
         expected,
         (await CheckAsync([.. values.Select(value => $"{Domain} MX {value}"), $"mail.{Domain} A 192.0.2.2"]))[0].State);
 
@@ -104,7 +105,7 @@ public sealed class DomainRecordsTests
     }
 
     [Fact]
-    public async Task An_SPF_record_may_ask_for_no_more_than_receivers_look_up()
+    public async Task An_SPF_record_must_stay_within_the_lookup_limit()
     {
         var zone = new ZoneText(
             [.. Addresses, $"{Domain} TXT v=spf1 {string.Join(' ', Enumerable.Repeat("a:x.test", 500))} mx -all"]);
@@ -140,11 +141,11 @@ public sealed class DomainRecordsTests
     [InlineData(RecordState.Different, "_dmarc.example.test TXT v=DMARC1; p=refuse")]
     [InlineData(RecordState.Missing, "_dmarc.example.test TXT p=reject; v=DMARC1")]
     [InlineData(RecordState.Missing, "_dmarc.test TXT v=DMARC1; p=reject")]
-    public async Task A_DMARC_policy_is_one_that_receivers_understand(RecordState expected, string line) =>
+    public async Task A_DMARC_record_must_have_a_valid_policy(RecordState expected, string line) =>
         Assert.Equal(expected, (await CheckAsync(line))[4].State);
 
     [Fact]
-    public async Task The_DMARC_policy_of_a_domain_above_counts()
+    public async Task The_DMARC_policy_of_a_parent_domain_applies()
     {
         var zone = new ZoneText([.. Addresses, "_dmarc.example.test TXT v=DMARC1; p=reject"]);
         var records = await new DomainRecords(zone, TimeProvider.System).CheckAsync(
@@ -154,7 +155,7 @@ public sealed class DomainRecordsTests
     }
 
     [Fact]
-    public async Task Without_an_answer_nothing_is_said_to_be_wrong()
+    public async Task A_dns_failure_reports_no_record_as_wrong()
     {
         var records = await new DomainRecords(new ZoneText(Addresses), TimeProvider.System).CheckAsync(
             "away.test", Hosts with { Addresses = [IPAddress.Loopback] },

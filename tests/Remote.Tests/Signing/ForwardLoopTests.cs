@@ -37,7 +37,7 @@ public sealed class ForwardLoopTests
     // An earlier version stored only the domain.
     [InlineData("example.test", "")]
     [InlineData(null, "")]
-    public async Task A_forwarded_copy_says_by_which_address_it_went_on(string? forwardedBy, string field)
+    public async Task A_forwarded_copy_records_the_forwarding_address(string? forwardedBy, string field)
     {
         var transfer = _run.Store("Subject: x\r\n\r\nbody\r\n", sender: "");
 

@@ -14,7 +14,7 @@ public sealed class SignatureTests
     private static readonly string[] Both = ["example.test rsa-sha256", "example.test ed25519-sha256"];
 
     [Fact]
-    public async Task A_message_leaves_as_it_is_stored_behind_its_signatures_and_without_our_Return_Path()
+    public async Task A_message_is_sent_unchanged_after_its_signatures_without_our_Return_Path()
     {
         var run = new SigningRun();
         var ready = (OutgoingText.Ready)await run.PrepareAsync(run.Store(Plain), SigningRun.All);
@@ -36,7 +36,7 @@ public sealed class SignatureTests
     [InlineData("From: eve@elsewhere.test")]
     [InlineData("Reply-To: eve@elsewhere.test")]
     [InlineData("Cc: eve@elsewhere.test")]
-    public async Task Nobody_can_add_a_field_that_readers_see(string field)
+    public async Task Adding_a_visible_header_field_breaks_the_signature(string field)
     {
         var run = new SigningRun();
         var sent = await run.SendAsync(run.Store(Plain), SigningRun.All);
@@ -130,7 +130,7 @@ public sealed class SignatureTests
     [InlineData("alice@example.test\r\nFrom: eve@elsewhere.test", 1, false)]
     [InlineData("\"Alice <alice@example.test>", 1, false)]
     [InlineData("eve@elsewhere.test", 1, true)]
-    public async Task Forwarded_mail_of_strangers_is_not_signed_for_its_From(string from, long tenant, bool isSigned)
+    public async Task Forwarded_unauthenticated_mail_is_not_signed_for_its_From(string from, long tenant, bool isSigned)
     {
         var run = new SigningRun();
         var direct = run.Store($"From: {from}\r\n\r\nx\r\n", tenant: tenant);
@@ -194,7 +194,7 @@ public sealed class SignatureTests
     }
 
     [Fact]
-    public async Task A_store_that_is_away_is_said_so_and_asked_again()
+    public async Task A_store_outage_is_reported_and_the_lookup_is_retried()
     {
         var run = new SigningRun { IsAway = true };
         var transfer = run.Store(Plain);

@@ -74,7 +74,7 @@ public sealed class BadHostTests
     [InlineData(3, 0)]
     [InlineData(4, 0)]
     [InlineData(5, 1)]
-    public async Task Each_step_has_a_time_of_its_own(int answered, int unknown)
+    public async Task Each_step_has_its_own_timeout(int answered, int unknown)
     {
         string[] replies = ["220 hi\r\n", "250 mx\r\n", "250 ok\r\n", "250 ok\r\n", "354 go\r\n"];
         await using var host = new ScriptedHost(async peer =>
@@ -109,7 +109,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task A_host_that_connects_and_says_nothing_costs_its_time_only()
+    public async Task A_host_that_never_greets_costs_only_its_timeout()
     {
         using var silent = new SilentPort(connects: true);
         await using var outside = new Outside().To(silent.Port);
@@ -138,7 +138,7 @@ public sealed class BadHostTests
     [InlineData("451 4.3.0 later\r\n", RecipientFate.Deferred, 451, 0)]
     [InlineData("", RecipientFate.Deferred, 0, 1)]
     [InlineData("250", RecipientFate.Deferred, 0, 1)]
-    public async Task The_answer_behind_the_dot_counts_and_without_one_the_end_is_unknown(
+    public async Task The_reply_after_the_final_dot_decides_and_without_it_the_outcome_is_unknown(
         string answer, RecipientFate fate, int code, int unknown)
     {
         await using var host = new ScriptedHost(async peer =>
@@ -157,7 +157,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task A_host_that_refuses_in_the_middle_of_the_data_and_closes_is_heard()
+    public async Task A_rejection_during_data_is_read_even_if_the_host_disconnects()
     {
         await using var host = new ScriptedHost(async peer =>
         {
@@ -208,7 +208,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task A_host_that_is_ourselves_can_never_take_the_mail()
+    public async Task A_route_to_this_server_is_a_permanent_failure()
     {
         await using var host = new ScriptedHost(async peer =>
         {
@@ -221,7 +221,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task The_message_has_its_dots_doubled_its_line_ends_made_whole_and_no_Return_Path()
+    public async Task A_message_is_sent_dot_stuffed_with_CRLF_and_without_Return_Path()
     {
         List<string> message = [];
         await using var host = new ScriptedHost(async peer =>
@@ -288,7 +288,7 @@ public sealed class BadHostTests
     [InlineData(SmtpBodyKind.SevenBit, "jürgen@example.test", "8BITMIME", "5.6.7")]
     [InlineData(SmtpBodyKind.SevenBit, "a@example.test", "SIZE_10", "5.3.4")]
     [InlineData(SmtpBodyKind.SevenBit, "a@example.test>\r\nRSET", "", "5.1.3")]
-    public async Task What_the_host_cannot_take_is_refused_without_a_word_and_the_connection_serves_on(
+    public async Task An_unsupported_message_is_refused_locally_and_the_connection_is_reused(
         SmtpBodyKind kind, string recipient, string extensions, string status)
     {
         await using var host = new ScriptedHost(async peer =>
@@ -304,7 +304,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task A_store_that_cannot_answer_costs_no_connection()
+    public async Task A_store_failure_does_not_close_the_connection()
     {
         await using var host = new ScriptedHost(async peer =>
         {
@@ -319,7 +319,7 @@ public sealed class BadHostTests
     }
 
     [Fact]
-    public async Task Cancelled_before_the_end_of_data_nothing_was_taken_and_after_it_the_reply_counts()
+    public async Task Cancellation_aborts_before_the_end_of_data_and_awaits_the_reply_after_it()
     {
         using var early = new CancellationTokenSource();
         using var late = new CancellationTokenSource();

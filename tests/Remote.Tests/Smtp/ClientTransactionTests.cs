@@ -43,7 +43,7 @@ public sealed class ClientTransactionTests
     }
 
     [Fact]
-    public void Data_is_ended_empty_when_the_host_wants_it_although_nobody_is_left()
+    public void Data_is_ended_empty_if_the_host_sends_354_without_recipients()
     {
         var play = new Play(Envelope, Pipelining);
         play.Said();
@@ -81,7 +81,7 @@ public sealed class ClientTransactionTests
     }
 
     [Fact]
-    public void A_host_that_closes_defers_who_has_no_answer_yet()
+    public void A_disconnect_defers_the_unanswered_recipients()
     {
         var play = new Play(Envelope, Pipelining);
         Assert.Equal(ClientStep.Done, play.Hear("250 a", "550 5.1.1 b", "421 4.3.2 bye"));
@@ -92,7 +92,7 @@ public sealed class ClientTransactionTests
     [Theory]
     [InlineData("552 too many", "Deferred 552 5.0.0")]
     [InlineData("552 5.2.2 full", "Refused 552 5.2.2")]
-    public void Too_many_recipients_come_again_and_a_full_mailbox_does_not(string reply, string answer)
+    public void Excess_recipients_are_retried_but_a_full_mailbox_is_not(string reply, string answer)
     {
         var play = new Play(Envelope, Pipelining);
         play.Hear("250 a", "250 b", reply, "354 go");
@@ -101,7 +101,7 @@ public sealed class ClientTransactionTests
     }
 
     [Fact]
-    public void Parameters_are_said_as_far_as_the_host_offers_them()
+    public void Parameters_are_sent_only_if_the_host_supports_them()
     {
         var envelope = Envelope with
         {

@@ -14,7 +14,7 @@ public sealed class DeadHostTests
     private static readonly IPAddress NoNetwork = IPAddress.Parse("127.255.255.255");
 
     [Fact]
-    public async Task An_address_without_a_network_uses_up_no_try()
+    public async Task An_unroutable_address_does_not_count_as_an_attempt()
     {
         await using var host = new ScriptedHost(TakeAsync);
         await using var outside = new Outside().To(host.Port, addresses: [NoNetwork, IPAddress.Loopback]);
@@ -24,7 +24,7 @@ public sealed class DeadHostTests
     }
 
     [Fact]
-    public async Task The_backup_is_reached_behind_more_dead_addresses_than_a_message_tries()
+    public async Task The_backup_is_reached_after_more_dead_addresses_than_the_attempt_limit()
     {
         await using var backup = new ScriptedHost(TakeAsync);
         await using var outside = new Outside()
@@ -90,7 +90,7 @@ public sealed class DeadHostTests
     }
 
     [Fact]
-    public async Task A_dead_host_is_still_tried_when_the_one_behind_it_is_ourselves()
+    public async Task A_dead_host_is_still_tried_when_the_next_one_is_this_server()
     {
         await using var ourselves = new ScriptedHost(TakeAsync);
         await using var farther = new ScriptedHost(TakeAsync);

@@ -63,7 +63,7 @@ public sealed class KeptConnectionTests
     [Theory]
     [InlineData("")]
     [InlineData("421 4.4.2 idle for too long\r\n")]
-    public async Task A_kept_connection_that_is_dead_costs_a_new_one_and_not_the_message(string farewell)
+    public async Task A_dead_pooled_connection_is_replaced_without_failing_the_message(string farewell)
     {
         await using var host = new ScriptedHost(async peer =>
         {
@@ -158,7 +158,7 @@ public sealed class KeptConnectionTests
     }
 
     [Fact]
-    public async Task A_full_node_gives_the_place_of_an_idle_connection_to_another_host()
+    public async Task At_the_connection_limit_an_idle_connection_is_closed_for_another_host()
     {
         await using var one = Taking();
         await using var two = Taking();
@@ -173,7 +173,7 @@ public sealed class KeptConnectionTests
     [Theory]
     [InlineData(10)]
     [InlineData(0)]
-    public async Task Who_waits_for_too_long_or_with_too_many_is_deferred(int waitingMax)
+    public async Task A_transfer_is_deferred_when_the_wait_or_the_queue_is_too_long(int waitingMax)
     {
         var isBusy = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var mayEnd = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -61,7 +61,7 @@ public sealed class LoginTests : IDisposable
     [InlineData("AUTH_PLAIN", "334 PLAIN supported\r\n|235 in\r\n", "AUTH PLAIN " + Plain + "|" + Plain)]
     [InlineData("AUTH_LOGIN", "334 login supported\r\n|334 UGFzc3dvcmQ6\r\n|235 in\r\n",
         "AUTH LOGIN|YWxpY2U=|c2VjcmV0")]
-    public async Task A_host_that_says_supported_gets_the_response_nevertheless(
+    public async Task A_host_that_replies_supported_to_AUTH_still_gets_the_response(
         string offer, string replies, string said)
     {
         await using var host = Host(offer, replies);
@@ -72,7 +72,7 @@ public sealed class LoginTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-SASL-04")]
-    public async Task Ntlm_begins_behind_the_words_of_the_host()
+    public async Task Ntlm_starts_after_the_hosts_text_prompt()
     {
         await using var host = Host("AUTH_NTLM", "334 NTLM supported\r\n|535 5.7.8 no\r\n");
         await using var outside = new Outside().To(host.Port, login: Alice, isTlsFromStart: true);

@@ -49,7 +49,7 @@ public sealed class ReplyReaderTests
     [InlineData("650 late\r\n", ReplyFault.NoCode)]
     [InlineData("2x0 ok\r\n", ReplyFault.NoCode)]
     [InlineData("250-one\r\n251 two\r\n", ReplyFault.MixedCodes)]
-    public void What_is_no_reply_is_a_fault_with_a_name(string wire, ReplyFault expected)
+    public void A_malformed_reply_gives_a_specific_error(string wire, ReplyFault expected)
     {
         Assert.True(ReplyReader.TryRead(Encoding.UTF8.GetBytes(wire), out _, out var fault));
         Assert.Equal(expected, fault);
@@ -78,7 +78,7 @@ public sealed class ReplyReaderTests
     }
 
     [Fact]
-    public void Random_octets_never_throw_and_a_reply_never_ends_behind_the_input()
+    public void Random_bytes_never_throw_or_consume_beyond_the_input()
     {
         var seed = int.Parse(
             Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") ?? $"{Random.Shared.Next()}",
@@ -99,7 +99,7 @@ public sealed class ReplyReaderTests
     }
 
     [Fact]
-    public void Abilities_are_read_in_any_case_and_with_old_forms_of_auth()
+    public void Capabilities_are_read_in_any_case_and_with_old_forms_of_auth()
     {
         var wire = "250-MX.example.test at your service\r\n250-size 1000\r\n250-Pipelining\r\n250-AUTH PLAIN login\r\n"
             + "250-AUTH=LOGIN NTLM\r\n250-X-ANYTHING 1 2\r\n250-BINARYMIME\r\n250 CHUNKING\r\n";

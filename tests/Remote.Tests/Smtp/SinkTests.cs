@@ -44,7 +44,7 @@ public sealed class SinkTests
     [InlineData("-f .", RecipientFate.Refused, 500)]
     [InlineData("-q .", RecipientFate.Deferred, 0)]
     [InlineData("-Q DATA", RecipientFate.Deferred, 421)]
-    public async Task What_smtp_sink_refuses_is_told_for_each_recipient(string options, RecipientFate fate, int code)
+    public async Task Smtp_sink_rejections_are_reported_per_recipient(string options, RecipientFate fate, int code)
     {
         using var sink = Sink.Start(options);
         await using var outside = new Outside().To(sink.Port);

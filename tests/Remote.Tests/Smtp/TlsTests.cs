@@ -46,7 +46,8 @@ public sealed class TlsTests : IDisposable
     [InlineData("454 4.7.0 not now\r\n", 1)]
     [InlineData("220 go\r\nthis is no handshake\r\n", 2)]
     [InlineData("220 go\r\n", 2)]
-    public async Task A_STARTTLS_that_fails_leaves_the_clear_for_opportunistic_mail_only(string answer, int connections)
+    public async Task A_failed_STARTTLS_falls_back_to_plaintext_only_for_opportunistic_mail(
+        string answer, int connections)
     {
         await using var host = new ScriptedHost(async peer =>
         {
@@ -88,7 +89,7 @@ public sealed class TlsTests : IDisposable
     [InlineData("another.test", false, true, false)]
     [InlineData("mx.example.test", true, true, false)]
     [InlineData("mx.example.test", false, false, false)]
-    public async Task A_verified_host_needs_name_time_and_a_known_authority(
+    public async Task Verification_checks_name_validity_period_and_CA(
         string name, bool isExpired, bool knowsAuthority, bool isGood)
     {
         using var certificate = _certificates.For(name, isExpired);
@@ -108,7 +109,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(2, 1, 1, "another.test", false, false)]
     [InlineData(2, 1, 1, "mx.example.test", true, false)]
     [InlineData(1, 1, 1, "another.test", true, true)]
-    public async Task A_record_of_DANE_describes_the_host_or_its_authority(
+    public async Task A_DANE_record_matches_the_host_or_its_CA(
         byte usage, byte selector, byte matching, string name, bool isExpired, bool isGood)
     {
         using var certificate = _certificates.For(name, isExpired);
@@ -136,7 +137,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_authority_of_the_right_name_that_did_not_sign_the_certificate_does_not_count()
+    public async Task A_CA_with_the_right_name_that_did_not_sign_the_certificate_is_refused()
     {
         using var others = new TestCertificates();
         using var certificate = _certificates.For("mx.example.test", namesIssuerKey: false);
@@ -147,7 +148,7 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task TLS_comes_before_the_greeting_where_the_host_wants_it()
+    public async Task Implicit_TLS_starts_before_the_greeting()
     {
         using var certificate = _certificates.For("mx.example.test");
         await using var host = new ScriptedHost(async peer =>
@@ -165,7 +166,7 @@ public sealed class TlsTests : IDisposable
     [InlineData("REQUIRETLS", true, "2.0.0")]
     [InlineData("", true, "5.7.30")]
     [InlineData("REQUIRETLS", false, "5.7.10")]
-    public async Task A_message_with_REQUIRETLS_goes_to_verified_hosts_that_offer_it_or_back(
+    public async Task A_REQUIRETLS_message_goes_to_a_verified_supporting_host_or_bounces(
         string extensions, bool isVerified, string status)
     {
         using var certificate = _certificates.For("mx.example.test");

@@ -17,7 +17,7 @@ public sealed class ReachabilityTests
     [InlineData("1:34 2:34 3:12 4:12", "43")] // two halves
     [InlineData("1:345 2:345 3:12 4:12 5:12", "21")] // the larger part stays
     [InlineData("1:9 2:", "")] // the unreachable node has already left
-    public void The_largest_part_that_reaches_each_other_stays(string nodes, string outside) => Assert.Equal(
+    public void The_largest_connected_partition_survives(string nodes, string outside) => Assert.Equal(
         outside, string.Concat(Reachability.Outside([.. nodes.Split(' ').Select(Row)], s_fresh).Select(
             peer => peer.Id.Value)));
 
@@ -25,7 +25,7 @@ public sealed class ReachabilityTests
     [InlineData(NodeState.Joining, 2)]
     [InlineData(NodeState.Down, 2)]
     [InlineData(NodeState.Up, 1)] // not renewed lately: it may have died
-    public void A_node_that_may_be_dead_or_is_no_member_makes_nobody_leave(NodeState state, double left)
+    public void A_possibly_dead_node_or_non_member_evicts_no_other_node(NodeState state, double left)
     {
         var silent = Row("2:1") with { State = state, LeaseLeft = TimeSpan.FromSeconds(left) };
         Assert.Empty(Reachability.Outside([Row("1:2"), silent], s_fresh));

@@ -49,7 +49,7 @@ public sealed class ReadinessAndDrainTests
             [Row("draining", 1), .. Rows(others)], new NodeId(1), TimeSpan.FromSeconds(seconds), s_lease));
 
     [Fact]
-    public void A_node_that_the_draining_node_cannot_reach_is_no_taker() => Assert.False(DrainTakers.CanTake(
+    public void A_draining_node_hands_no_shards_to_an_unreachable_node() => Assert.False(DrainTakers.CanTake(
         [Row("draining", 1) with { Unreached = [new NodeId(2)] }, Row("up", 2)], new NodeId(1)));
 
     /// <summary>Returns nodes numbered from 2. The node under test is node 1.</summary>

@@ -22,7 +22,7 @@ public sealed class BaseSubjectTests
     [InlineData("Reply: lunch", "Reply: lunch")]
     [InlineData("[open", "[open")]
     [InlineData("", "")]
-    public void A_subject_is_sorted_without_what_replies_add(string subject, string expected) =>
+    public void A_subject_is_sorted_without_reply_prefixes(string subject, string expected) =>
         Assert.Equal(expected, BaseSubject.Of(subject));
 
     // A quadratic algorithm would take hours for this.

@@ -26,7 +26,7 @@ public sealed class ImapGrammarTests
     [InlineData("&AGE-")] // "a", which needs no shift
     [InlineData("&U,BTFw-&ZeVnLIqe-")] // two shifts in a row (RFC 3501 §5.1.3)
     [InlineData("&%%%-")]
-    public void What_is_no_modified_UTF_7_is_no_name(string text) => Assert.Null(ModifiedUtf7.Decode(text));
+    public void Invalid_modified_UTF_7_is_refused(string text) => Assert.Null(ModifiedUtf7.Decode(text));
 
     [Theory]
     [InlineData("a/b/c", "*", true)]
@@ -40,7 +40,7 @@ public sealed class ImapGrammarTests
         Assert.Equal(matches, ListPattern.Matches(name, pattern));
 
     [Fact]
-    public void A_pattern_of_many_wildcards_is_judged_at_once() =>
+    public void A_pattern_of_many_wildcards_is_matched_quickly() =>
         Assert.False(ListPattern.Matches(new string('a', 1000), string.Concat(Enumerable.Repeat("*a", 499)) + "b"));
 
     [Theory]

@@ -15,7 +15,7 @@ public sealed class SequenceSetTests
     [InlineData("25:4000000000", "0 25")]
     [InlineData("", "10 19")]
     [InlineData("1:7,4000000000", "3 4 1 2 2 7 4000000000 4000000000")]
-    public void Ranges_are_cut_to_what_was_asked_about(string expected, string ends)
+    public void Ranges_are_clipped_to_the_requested_set(string expected, string ends)
     {
         var set = new SequenceSet([
             .. ends.Split(' ').Select(static end => uint.Parse(end, CultureInfo.InvariantCulture)).Chunk(2)
@@ -25,6 +25,6 @@ public sealed class SequenceSetTests
     }
 
     [Fact]
-    public void Neighbours_become_one_range() =>
+    public void Adjacent_numbers_merge_into_one_range() =>
         Assert.Equal("1:3,5,7:12", SequenceSet.Of([(1u, 1u), (2u, 3u), (5u, 5u), (7u, 9u), (10u, 12u)]));
 }

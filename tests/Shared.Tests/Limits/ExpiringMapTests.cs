@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Tests.Limits;
 public sealed class ExpiringMapTests
 {
     [Fact]
-    public void An_entry_is_there_for_its_lifetime_and_not_longer()
+    public void An_entry_expires_after_its_lifetime()
     {
         var map = Map(10, 100);
         map.Set(1, 11, now: 0);
@@ -23,7 +23,7 @@ public sealed class ExpiringMapTests
     }
 
     [Fact]
-    public void At_its_bound_the_oldest_goes()
+    public void A_full_map_evicts_the_oldest_entry()
     {
         var map = Map(3, 100);
         map.Set(1, 0, now: 0);
@@ -53,7 +53,7 @@ public sealed class ExpiringMapTests
     }
 
     [Fact]
-    public void It_agrees_with_a_list_for_every_history()
+    public void The_map_agrees_with_a_list_over_random_operations()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);

@@ -23,11 +23,11 @@ public sealed class QueueLevelTests
     [InlineData("0:51 100:51 110:50", false)] // on time again
     [InlineData("0:51 100:51 110:50 1109:51", true)] // recently overloaded, so no new interval is needed
     [InlineData("0:51 100:51 110:50 1110:51", false)]
-    public void All_have_to_wait_too_long_for_an_interval(string samples, bool stands) =>
+    public void Overload_requires_all_samples_to_be_late_for_an_interval(string samples, bool stands) =>
         Assert.Equal(stands, Play(samples, out var last).StandsUntil > last);
 
     [Fact]
-    public void Without_a_sample_it_stands_for_as_long_as_the_memory_and_not_longer()
+    public void Without_samples_overload_expires_after_the_memory_period()
     {
         var queue = Play("0:51 100:51", out _);
 
@@ -37,7 +37,7 @@ public sealed class QueueLevelTests
     }
 
     [Fact]
-    public void So_many_samples_are_wanted()
+    public void Overload_requires_the_minimum_number_of_samples()
     {
         var eight = Limits with { Samples = 8 };
         QueueLevel queue = default;
@@ -51,7 +51,7 @@ public sealed class QueueLevelTests
     }
 
     [Fact]
-    public void Whatever_comes_it_stands_only_while_everybody_is_late_and_begins_only_after_an_interval_of_that()
+    public void Random_samples_give_overload_only_after_an_interval_of_late_ones()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);
@@ -83,7 +83,7 @@ public sealed class QueueLevelTests
     }
 
     [Fact]
-    public void More_waiting_never_makes_a_queue_less_standing()
+    public void Longer_waits_never_clear_an_overload()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);

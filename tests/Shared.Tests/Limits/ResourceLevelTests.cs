@@ -18,7 +18,7 @@ public sealed class ResourceLevelTests
     [InlineData(true, 1099, true)]
     [InlineData(true, 1100, false)]
     [InlineData(true, 0, true)]
-    public void Disk_is_short_below_what_is_wanted_and_well_a_tenth_above_it(bool was, long free, bool isShort) =>
+    public void Disk_is_low_below_the_minimum_and_recovers_ten_percent_above_it(bool was, long free, bool isShort) =>
         Assert.Equal(
             new ResourceLevel(isShort, false, false),
             new ResourceLevel(was, false, false).Next(Plenty with { FreeDisk = free }, Thresholds));
@@ -28,7 +28,7 @@ public sealed class ResourceLevelTests
     [InlineData(false, 2001, true)]
     [InlineData(true, 1901, true)]
     [InlineData(true, 1900, false)]
-    public void The_process_is_too_large_above_what_is_allowed_and_well_at_95_percent(
+    public void Process_memory_is_high_above_the_limit_and_recovers_at_95_percent(
         bool was, long used, bool isShort) =>
         Assert.Equal(
             new ResourceLevel(false, isShort, false),
@@ -39,14 +39,14 @@ public sealed class ResourceLevelTests
     [InlineData(false, 9401, true)]
     [InlineData(true, 8931, true)]
     [InlineData(true, 8930, false)]
-    public void Any_memory_around_the_process_is_short_above_94_percent(bool was, long used, bool isShort) =>
+    public void Container_or_machine_memory_is_low_above_94_percent_usage(bool was, long used, bool isShort) =>
         Assert.Equal(
             new ResourceLevel(false, false, isShort),
             new ResourceLevel(false, false, was).Next(
                 Plenty with { Memories = [new(10, 1_000_000), new(used, 10_000)] }, Thresholds));
 
     [Fact]
-    public void Without_a_number_the_process_may_have_85_percent_of_the_least_bound()
+    public void The_default_process_limit_is_85_percent_of_the_smallest_memory_limit()
     {
         var thresholds = Thresholds with { MaxProcessMemory = null };
         var bounded = Plenty with { Memories = [new(0, 100_000), new(0, 10_000), new(0, 1_000_000)] };
@@ -58,7 +58,7 @@ public sealed class ResourceLevelTests
     }
 
     [Fact]
-    public void Pages_that_the_store_fills_again_are_free_disk_up_to_half_of_what_is_wanted()
+    public void Reusable_store_pages_count_as_free_disk_up_to_half_the_minimum()
     {
         Assert.False(Is(Plenty with { FreeDisk = 700, ReusableDisk = 300 }));
         Assert.True(Is(Plenty with { FreeDisk = 700, ReusableDisk = 299 }));
@@ -69,7 +69,7 @@ public sealed class ResourceLevelTests
     }
 
     [Fact]
-    public void What_cannot_be_read_is_not_short_and_zero_asks_for_no_disk()
+    public void Unknown_readings_and_a_zero_minimum_cause_no_shortage()
     {
         var all = new ResourceLevel(true, true, true);
 

@@ -7,7 +7,7 @@ namespace MailCluster.Shared.Tests.Limits;
 public sealed class SlidingWindowTests
 {
     [Fact]
-    public void The_limit_is_taken_and_one_beyond_is_refused_without_counting()
+    public void An_event_above_the_limit_is_refused_and_not_counted()
     {
         var window = default(SlidingWindow);
         for (var i = 0; i < 600; i++)
@@ -38,7 +38,7 @@ public sealed class SlidingWindowTests
     }
 
     [Fact]
-    public void It_is_empty_until_used_and_again_when_all_has_run_out()
+    public void A_window_is_empty_before_use_and_after_all_events_expire()
     {
         var window = default(SlidingWindow);
         Assert.True(window.IsEmptyAt(0));
@@ -48,7 +48,7 @@ public sealed class SlidingWindowTests
     }
 
     [Fact]
-    public void A_clock_that_goes_back_stands_still()
+    public void A_backward_clock_step_is_ignored()
     {
         var window = default(SlidingWindow);
         Assert.True(window.TryTake(100, 3));

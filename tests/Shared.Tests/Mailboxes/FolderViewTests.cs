@@ -8,7 +8,7 @@ namespace MailCluster.Shared.Tests.Mailboxes;
 public sealed class FolderViewTests
 {
     [Fact]
-    public void A_view_is_what_has_happened_and_tells_each_change_once()
+    public void A_view_reflects_all_changes_and_reports_each_once()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);

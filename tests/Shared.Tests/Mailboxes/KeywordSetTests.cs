@@ -10,7 +10,7 @@ public sealed class KeywordSetTests
         Assert.Equal(new KeywordSet((1L << 62) | 1, "c01"), KeywordSet.Of([0, 62, 63, 64, 74]));
 
     [Fact]
-    public void Random_changes_give_what_they_give_for_a_hash_set()
+    public void Random_changes_agree_with_a_hash_set()
     {
         var random = new Random(4711);
         var (set, expected) = (default(KeywordSet), new HashSet<int>());

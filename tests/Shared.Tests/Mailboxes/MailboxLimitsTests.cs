@@ -17,7 +17,7 @@ public sealed class MailboxLimitsTests
     [InlineData(null, (long)None, null, null, LimitLevel.Domain)]
     [InlineData((long)None, 0L, null, 0L, LimitLevel.Domain)]
     [Trait("Requirement", "STANXPOP3-E0003")]
-    public void The_most_particular_level_that_says_something_counts(
+    public void The_most_specific_level_with_a_value_applies(
         long? tenant, long? domain, long? mailbox, long? expected, LimitLevel from)
     {
         var limits = EffectiveLimits.Of(
@@ -37,7 +37,7 @@ public sealed class MailboxLimitsTests
     [InlineData((long)None, 90, null)]
     [InlineData(1000L, None, null)]
     [Trait("Requirement", "STANXPOP3-E0004")]
-    public void A_warning_is_due_from_its_part_of_the_quota_on(long storage, int percent, long? expected) =>
+    public void A_warning_is_due_at_its_share_of_the_quota(long storage, int percent, long? expected) =>
         Assert.Equal(expected, Of(storage, percent).WarningOctets);
 
     [Theory]
@@ -55,7 +55,7 @@ public sealed class MailboxLimitsTests
         Assert.Equal(expected, Of(storage, 90).HasRoom(used, size));
 
     [Fact]
-    public void What_is_greater_than_the_quota_never_fits()
+    public void A_message_larger_than_the_quota_never_fits()
     {
         Assert.True(Of(1000, 90).NeverFits(1001));
         Assert.False(Of(1000, 90).NeverFits(1000));

@@ -12,7 +12,7 @@ public sealed class MaildropPartTests
     [InlineData(128)]
     [InlineData(200)]
     [InlineData(32 * 1024)]
-    public void What_is_read_is_what_was_written_however_it_is_cut(int partOctets)
+    public void A_maildrop_round_trips_with_any_part_size(int partOctets)
     {
         for (var seed = 1; seed <= 50; seed++)
         {
@@ -29,7 +29,7 @@ public sealed class MaildropPartTests
     }
 
     [Fact]
-    public void The_octets_are_those_that_other_versions_read()
+    public void The_wire_format_is_frozen()
     {
         var foreign = new ForeignUniqueIds.Builder();
         foreign.Add(new MessageNumber(MessageNumber.First + 300), "a.1");
@@ -48,7 +48,7 @@ public sealed class MaildropPartTests
     }
 
     [Fact]
-    public void A_part_that_is_cut_or_changed_is_refused_or_read_and_nothing_worse()
+    public void A_truncated_or_modified_part_is_refused_or_read_without_crashing()
     {
         var random = new Random(4);
         var part = Parts(Draw(random), 32 * 1024)[0];
@@ -80,7 +80,7 @@ public sealed class MaildropPartTests
     [InlineData("01020303010261")]
     [InlineData("0102FFFFFFFF1F0000")]
     [InlineData("0102000100")]
-    public void What_no_writer_writes_is_refused(string part)
+    public void A_malformed_part_is_refused(string part)
     {
         var octets = Convert.FromHexString(part);
         Assert.Equal(part == "0102030400", new MaildropPartReader().TryRead(octets));

@@ -32,7 +32,7 @@ public sealed class ForgedResultsTests
     [InlineData("\r\nAuthentication-Results: mx.example.net; none\r\n")]
     [InlineData("Authentication-Results")]
     [InlineData("")]
-    public void What_stands_in_brackets_is_left_out_in_any_split(string marked)
+    public void Forged_fields_are_removed_however_the_input_is_split(string marked)
     {
         var message = marked.Replace("[", "", StringComparison.Ordinal).Replace("]", "", StringComparison.Ordinal);
         var expected = string.Concat(marked.Split('[').Select((x, i) => i == 0 ? x : x[(x.IndexOf(']') + 1)..]));
@@ -49,7 +49,7 @@ public sealed class ForgedResultsTests
     [InlineData(900, "other.example", true)]
     [InlineData(5000, "mx.example.net", false)]
     [InlineData(5000, "other.example", false)]
-    public void A_name_that_is_hidden_behind_much_white_space_is_no_way_in(int blanks, string author, bool isKept)
+    public void Long_white_space_does_not_hide_a_forged_server_name(int blanks, string author, bool isKept)
     {
         var field = $"Authentication-Results:{new string(' ', blanks)}{author}; none\r\n more\r\n";
         Assert.Equal((isKept ? field : "") + "A: b\r\n\r\n", Filter([field, "A: b\r\n\r\n"]));
@@ -59,7 +59,7 @@ public sealed class ForgedResultsTests
     /// Builds random headers. The output must have no field in our name, and a second pass must change nothing.
     /// </summary>
     [Fact]
-    public void Of_any_header_the_rest_stays_as_it_is()
+    public void Other_fields_of_any_header_are_unchanged()
     {
         string[] parts =
         [

@@ -63,7 +63,7 @@ public sealed class HeaderScannerTests
     [InlineData("Subject: x\r\nHost: server7\r\n")]
     [InlineData("X-Alarm: 7\r\n")]
     [InlineData("Status: failed\r\n\r\nlook at it\r\n")]
-    public void What_is_missing_before_a_text_is_found(string marked)
+    public void A_missing_separator_before_the_body_is_detected(string marked)
     {
         var at = marked.AsSpan().IndexOfAny('|', '~');
         var text = at < 0 ? marked : marked.Remove(at, 1);
@@ -83,7 +83,7 @@ public sealed class HeaderScannerTests
     [InlineData(">From root Mon, 14 Nov 2016 23:42:07 +0100\r\n|Date: x\r\n\r\ndone\r\n")]
     [InlineData("\uFEFF|Date: x\r\n\r\ndone\r\n")]
     [InlineData("\uFEFFFrom root Mon Nov 14 23:42 2016\r\n|Date: x\r\n\r\ndone\r\n")]
-    public void What_stands_before_the_header_is_no_part_of_it(string marked)
+    public void Leading_text_is_excluded_from_the_header(string marked)
     {
         var text = Encoding.UTF8.GetBytes(marked[..marked.IndexOf('|')]).Length;
         foreach (var step in (int[])[1, 2, 3, 1000])
@@ -95,7 +95,7 @@ public sealed class HeaderScannerTests
     }
 
     [Fact]
-    public void Fields_of_a_text_are_none_of_the_header()
+    public void Field_like_lines_in_the_body_are_ignored()
     {
         var scanner = Scan("Subject: x\r\nHello Jörg,\r\nDate: today\r\nReceived: nothing\r\nthank you\r\n", 1000);
 

@@ -57,7 +57,7 @@ public sealed class Pop3BadInputTests
     [Theory]
     [Trait("Requirement", "STANXPOP3-V0001")]
     [MemberData(nameof(Arguments))]
-    public void An_argument_that_is_no_good_is_refused_and_changes_nothing(string command, string argument)
+    public void An_invalid_argument_is_refused_and_changes_nothing(string command, string argument)
     {
         var session = Pop3SessionTests.LoggedIn(Pop3SessionTests.Messages(3));
         Assert.Equal("+OK Marked for deletion\r\n", Say(session, "DELE 3"));

@@ -173,7 +173,7 @@ public sealed class Pop3SessionTests
     }
 
     [Fact]
-    public void Answer_to_another_question_is_a_bug_and_said_so()
+    public void A_mismatched_effect_result_throws()
     {
         var session = LoggedIn(Messages(1));
         Assert.Throws<InvalidOperationException>(() => Answer(session, Pop3Answer.MessageSent.Sent));
@@ -199,7 +199,7 @@ public sealed class Pop3SessionTests
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0009")]
     [Trait("Requirement", "STANXPOP3-C0007")]
-    public void Uidl_shows_a_foreign_unique_id_to_the_letter_and_a_number_where_there_is_none()
+    public void Uidl_shows_the_imported_unique_id_or_else_the_message_number()
     {
         var longest = "!~" + new string('x', 68);
         var foreign = new ForeignUniqueIds.Builder();
@@ -225,7 +225,7 @@ public sealed class Pop3SessionTests
     }
 
     [Fact]
-    public void Ended_session_takes_a_time_out_in_silence()
+    public void An_ended_session_ignores_a_timeout()
     {
         var session = LoggedIn([]);
         Say(session, "QUIT");

@@ -21,7 +21,7 @@ public sealed class Pop3TranscriptTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Transcript_is_played_back_to_the_letter(string name)
+    public void Transcript_replays_exactly(string name)
     {
         var path = Path.Combine(Folder, name + ".txt");
         var expected = File.ReadAllText(path);

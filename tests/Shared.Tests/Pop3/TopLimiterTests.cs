@@ -57,7 +57,7 @@ public sealed class TopLimiterTests
     }
 
     [Fact]
-    public void Without_a_number_everything_is_taken()
+    public void Without_a_line_count_the_whole_message_is_sent()
     {
         var limiter = new TopLimiter(null);
 

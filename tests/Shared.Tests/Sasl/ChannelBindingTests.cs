@@ -19,7 +19,7 @@ public sealed class ChannelBindingTests
     private static readonly ChannelBinding Binding = new(ChannelBinding.ServerEndPoint, [1, 2, 3, 0, 255]);
 
     [Fact]
-    public void The_same_octets_on_both_sides_log_in()
+    public void Matching_channel_binding_data_logs_in()
     {
         var exchange = AtKeys();
 
@@ -32,7 +32,7 @@ public sealed class ChannelBindingTests
     [InlineData(new byte[] { 1, 2, 3, 0, 254 })]
     [InlineData(new byte[] { 1, 2, 3, 0 })]
     [InlineData(new byte[] { 1, 2, 3, 0, 255, 0 })]
-    public void Other_octets_are_refused_whatever_the_password(byte[] octets)
+    public void Mismatched_channel_binding_data_is_refused_with_any_password(byte[] octets)
     {
         Assert.Equal(new SaslStep.Failed(SaslFailure.BadCredentials), AtKeys().Respond(Final(octets)));
     }
@@ -52,7 +52,7 @@ public sealed class ChannelBindingTests
     }
 
     [Fact]
-    public void Without_a_binding_nobody_binds()
+    public void Binding_is_refused_when_the_channel_has_no_binding_data()
     {
         Assert.Equal(Malformed, New("SCRAM-SHA-256-PLUS", null).Begin(Encoding.ASCII.GetBytes(GsHeader + Bare)));
     }
@@ -61,7 +61,7 @@ public sealed class ChannelBindingTests
     [InlineData(SaslChannel.Clear, false, true, false)]
     [InlineData(SaslChannel.Tls, false, true, true)]
     [InlineData(SaslChannel.BoundTls, true, true, true)]
-    public void What_is_offered_follows_from_the_channel(SaslChannel channel, bool plus, bool scram, bool plain)
+    public void The_offered_mechanisms_depend_on_the_channel(SaslChannel channel, bool plus, bool scram, bool plain)
     {
         Assert.Equal(plus, SaslMechanisms.Fits("SCRAM-SHA-256-PLUS", channel, passwordNeedsTls: true));
         Assert.Equal(scram, SaslMechanisms.Fits("SCRAM-SHA-256", channel, passwordNeedsTls: true));

@@ -47,7 +47,7 @@ public sealed class GssapiExchangeTests
     }
 
     [Fact]
-    public void A_context_may_want_more_than_one_token_and_not_without_end()
+    public void A_context_may_need_several_tokens_up_to_a_limit()
     {
         var exchange = New();
         exchange.Begin(Request);
@@ -97,7 +97,7 @@ public sealed class GssapiExchangeTests
     [InlineData("bob", false)]
     [InlineData("bob@EXAMPLE.TEST", false)]
     [InlineData("alice@OTHER.TEST", false)]
-    public void Nobody_acts_for_another(string authorizationIdentity, bool isAllowed)
+    public void An_authorization_identity_of_another_user_is_refused(string authorizationIdentity, bool isAllowed)
     {
         var exchange = AtChoice();
         exchange.Answer(new SaslAnswer.Octets(Choice(authorizationIdentity)));
@@ -141,7 +141,7 @@ public sealed class GssapiExchangeTests
     }
 
     [Fact]
-    public void Another_realm_does_not_lead_into_a_domain_that_was_given_away()
+    public void A_realm_cannot_log_in_to_a_domain_mapped_to_another_realm()
     {
         var realms = new RealmMap([KeyValuePair.Create("CORP.EXAMPLE", "example.test")]);
         var exchange = AtChoice(realms, "alice@EXAMPLE.TEST");
@@ -153,7 +153,7 @@ public sealed class GssapiExchangeTests
     }
 
     [Fact]
-    public void Every_answer_that_is_no_yes_is_a_no()
+    public void Any_result_other_than_success_fails_the_login()
     {
         foreach (var at in (Func<ISaslExchange>[])[AtToken, AtOffer, () => AtChoice()])
         {
@@ -182,7 +182,7 @@ public sealed class GssapiExchangeTests
     }
 
     [Fact]
-    public void An_answer_that_nobody_asked_for_is_a_bug()
+    public void An_unrequested_result_throws()
     {
         Assert.Throws<InvalidOperationException>(() => New().Answer(Established(Reply)));
         Assert.Throws<InvalidOperationException>(() => AtToken().Answer(new SaslAnswer.Octets(Wrapped)));

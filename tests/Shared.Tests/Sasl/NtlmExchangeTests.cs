@@ -62,7 +62,7 @@ public sealed class NtlmExchangeTests
     [Theory]
     [InlineData("Alice@example.test")]
     [InlineData(@"\Alice@example.test")] // with the empty domain that the client sent
-    public void A_mail_address_is_the_user_who_has_it(string name)
+    public void A_mail_address_identifies_its_user(string name)
     {
         var realms = new RealmMap([KeyValuePair.Create("example.test", "other.test")]);
 
@@ -87,7 +87,7 @@ public sealed class NtlmExchangeTests
     }
 
     [Fact]
-    public void A_realm_leads_into_the_domain_that_was_given_to_it_and_no_other_realm_does()
+    public void Only_the_mapped_realm_can_log_in_to_a_domain()
     {
         var realms = new RealmMap([KeyValuePair.Create("CORP", "Example.test")]);
 
@@ -100,7 +100,7 @@ public sealed class NtlmExchangeTests
     }
 
     [Fact]
-    public void What_is_not_the_message_that_is_due_is_malformed()
+    public void An_unexpected_message_type_is_malformed()
     {
         byte[][] messages =
         [
@@ -127,7 +127,7 @@ public sealed class NtlmExchangeTests
     }
 
     [Fact]
-    public void Every_answer_that_is_no_yes_is_a_no()
+    public void Any_result_other_than_success_fails_the_login()
     {
         Assert.Equal(BadCredentials, AtNegotiate().Answer(new SaslAnswer.TokenRefused()));
         Assert.Equal(BadCredentials, AtNegotiate().Answer(Established(@"EXAMPLE.TEST\alice")));
@@ -140,7 +140,7 @@ public sealed class NtlmExchangeTests
     }
 
     [Fact]
-    public void An_answer_that_nobody_asked_for_is_a_bug()
+    public void An_unrequested_result_throws()
     {
         Assert.Throws<InvalidOperationException>(() => New().Answer(Continues));
         Assert.Throws<InvalidOperationException>(() => AtChallenge().Answer(Continues));

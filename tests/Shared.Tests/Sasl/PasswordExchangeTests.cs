@@ -70,7 +70,7 @@ public sealed class PasswordExchangeTests
     [InlineData("ALICE\0alice\0secret", true)]
     [InlineData("alice@example.test\0alice\0secret", true)]
     [InlineData("bob\0alice\0secret", false)]
-    public void Nobody_acts_for_another(string message, bool isAllowed)
+    public void An_authorization_identity_of_another_user_is_refused(string message, bool isAllowed)
     {
         var exchange = New("PLAIN");
         exchange.Begin(Octets(message));
@@ -104,7 +104,7 @@ public sealed class PasswordExchangeTests
     }
 
     [Fact]
-    public void Store_that_is_away_is_a_temporary_failure()
+    public void An_unavailable_store_is_a_temporary_failure()
     {
         var exchange = New("PLAIN");
         exchange.Begin(Octets("\0alice\0secret"));
@@ -113,7 +113,7 @@ public sealed class PasswordExchangeTests
     }
 
     [Fact]
-    public void Response_after_the_question_is_malformed()
+    public void A_response_during_the_password_check_is_malformed()
     {
         var exchange = New("PLAIN");
         exchange.Begin(Octets("\0alice\0secret"));
@@ -122,7 +122,7 @@ public sealed class PasswordExchangeTests
     }
 
     [Fact]
-    public void Unknown_mechanism_is_not_made()
+    public void An_unknown_mechanism_creates_no_exchange()
     {
         Assert.False(SaslMechanisms.TryCreate("CRAM-MD5", new SaslContext("n"), out var exchange));
         Assert.Null(exchange);
@@ -154,7 +154,7 @@ public sealed class PasswordExchangeTests
     [InlineData("YWJj\t\t\t\t")]
     [InlineData("YW-_")]
     [InlineData("*")]
-    public void Base64_with_anything_foreign_is_refused(string text)
+    public void Base64_with_invalid_characters_is_refused(string text)
     {
         Assert.False(SaslBase64.TryDecode(Octets(text), out _));
     }
@@ -190,7 +190,7 @@ public sealed class PasswordExchangeTests
     [InlineData("a\u007Fb")]
     [InlineData("a\u0085b")]
     [InlineData("\u00AD")]
-    public void Password_that_cannot_be_is_refused(string password)
+    public void A_prohibited_password_is_refused(string password)
     {
         Assert.False(PasswordText.TryPrepare(password, out _));
         Assert.Throws<ArgumentException>(() => ScramSha256.Derive(password, "salt"u8, 1));

@@ -83,7 +83,7 @@ public sealed class ScramSha256ExchangeTests
     }
 
     [Fact]
-    public void Store_that_is_away_is_a_temporary_failure()
+    public void An_unavailable_store_is_a_temporary_failure()
     {
         var exchange = New();
         exchange.Begin(Octets(ClientFirst));
@@ -177,7 +177,7 @@ public sealed class ScramSha256ExchangeTests
     [InlineData("n,a=user,", "n=user", true)]
     [InlineData("n,a=user@example.test,", "n=user", true)]
     [InlineData("n,a=boss,", "n=user", false)]
-    public void Nobody_acts_for_another(string gs2Header, string name, bool isAllowed)
+    public void An_authorization_identity_of_another_user_is_refused(string gs2Header, string name, bool isAllowed)
     {
         var bare = $"{name},r={ClientNonce}";
         var exchange = New();

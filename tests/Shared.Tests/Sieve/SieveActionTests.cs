@@ -28,7 +28,7 @@ public sealed class SieveActionTests
     [InlineData(
         "addheader 'X-A' '1'; deleteheader 'to'; if allof (exists 'x-a', not exists 'to') { discard; }", "discard")]
     [InlineData("vacation 'Away'; notify 'mailto:a@b.test'; notify 'mailto:A@b.test';", "vacation; notify; keep")]
-    public void A_script_takes_these_actions(string script, string expected)
+    public void A_script_produces_the_expected_actions(string script, string expected)
     {
         var result = Run(script);
         Assert.Null(result.Error);

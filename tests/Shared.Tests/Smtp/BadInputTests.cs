@@ -101,7 +101,7 @@ public sealed class BadInputTests
     [Theory]
     [InlineData("BDAT 99999999999999999999")]
     [InlineData("BDAT 9223372036854775808 LAST")]
-    public void A_chunk_size_that_nobody_can_count_ends_the_session_at_once(string input)
+    public void An_unparsable_chunk_size_ends_the_session(string input)
     {
         var peer = Start(Recipient);
 

@@ -20,7 +20,7 @@ public sealed class HeloNameTests
     [InlineData("[a) by b]", "[a__by_b]")]
     [InlineData("[192.0.2.1", "_192.0.2.1")]
     [InlineData("[]", "__")]
-    public void Any_name_is_taken_and_printed_in_safe_characters(string said, string printed)
+    public void Any_name_is_accepted_and_printed_in_safe_characters(string said, string printed)
     {
         Assert.True(HeloName.IsTaken(Encoding.UTF8.GetBytes(said)));
         Assert.Equal(printed, HeloName.Printed(Encoding.UTF8.GetBytes(said)));
@@ -37,11 +37,11 @@ public sealed class HeloNameTests
     [InlineData("[a b]", true)]
     [InlineData("[a", true)]
     [InlineData("", false)]
-    public void Helo_name_is_taken_loosely(string text, bool isTaken) =>
+    public void Helo_name_is_parsed_leniently(string text, bool isTaken) =>
         Assert.Equal(isTaken, HeloName.IsTaken(Encoding.UTF8.GetBytes(text)));
 
     [Fact]
-    public void Other_charsets_than_utf8_are_taken()
+    public void Charsets_other_than_utf8_are_accepted()
     {
         Assert.True(HeloName.IsTaken(Encoding.Latin1.GetBytes("MÜLLER-PC")));
         Assert.Equal("M_LLER-PC", HeloName.Printed(Encoding.Latin1.GetBytes("MÜLLER-PC")));
@@ -52,7 +52,7 @@ public sealed class HeloNameTests
     [InlineData("a\0")]
     [InlineData("a\tb")]
     [InlineData("a\u007F")]
-    public void Nothing_and_control_characters_are_refused(string said) =>
+    public void Empty_names_and_control_characters_are_refused(string said) =>
         Assert.False(HeloName.IsTaken(Encoding.UTF8.GetBytes(said)));
 
     [Fact]

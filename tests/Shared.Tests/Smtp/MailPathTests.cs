@@ -68,7 +68,7 @@ public sealed class MailPathTests
 
     [Theory]
     [MemberData(nameof(Valid))]
-    public void Path_is_taken(string text, string local, string? domain)
+    public void A_valid_path_is_accepted(string text, string local, string? domain)
     {
         var cursor = new AsciiCursor(Encoding.UTF8.GetBytes(text + " SIZE=1"));
 
@@ -83,7 +83,7 @@ public sealed class MailPathTests
 
     [Theory]
     [MemberData(nameof(ValidReverse))]
-    public void Sender_that_is_no_recipient_is_taken(string text, string local, string? domain)
+    public void Some_paths_are_valid_as_sender_but_not_as_recipient(string text, string local, string? domain)
     {
         var cursor = new AsciiCursor(Encoding.UTF8.GetBytes(text + " SIZE=1"));
         Assert.True(MailPath.TryParseReverse(ref cursor, out var path));
@@ -112,7 +112,7 @@ public sealed class MailPathTests
 
     [Theory]
     [MemberData(nameof(Invalid))]
-    public void What_is_no_path_is_refused(string text)
+    public void An_invalid_path_is_refused(string text)
     {
         var cursor = new AsciiCursor(Encoding.UTF8.GetBytes(text));
 

@@ -37,7 +37,7 @@ public sealed class OriginalRecipientTests
     [InlineData("utf-8;a\\x{0A}b@example.test")]
     [InlineData("utf-8;a\\x{110000}b@example.test")]
     [InlineData("utf-8;a+2Bb@example.test")]
-    public void What_only_claims_to_be_in_UTF8_is_left_as_it_is(string value)
+    public void An_invalid_UTF8_original_recipient_is_passed_on_unchanged(string value)
     {
         Assert.True(OriginalRecipient.TryDecode(Encoding.UTF8.GetBytes(value), isSmtpUtf8: false, out var address));
         Assert.Equal(value, address);

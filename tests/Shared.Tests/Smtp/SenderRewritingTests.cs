@@ -25,7 +25,7 @@ public sealed class SenderRewritingTests
     [InlineData("o'neil@[192.0.2.1]")]
     [InlineData("alice@[IPv6:2001:db8::1]")]
     [InlineData("jörg@exämple.test")]
-    public void A_sender_comes_back_as_it_was(string sender)
+    public void A_rewritten_sender_decodes_to_the_original(string sender)
     {
         var rewritten = Ours.Rewrite(sender, isOurs: false, "b.test", Now);
 
@@ -35,7 +35,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void A_rewritten_sender_has_the_form_that_others_write()
+    public void A_rewritten_sender_has_the_standard_SRS_form()
     {
         var now = DateTimeOffset.UnixEpoch.AddDays(1024 + 33);
 
@@ -46,7 +46,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void Nobody_and_our_own_senders_are_not_rewritten()
+    public void Null_and_local_senders_are_not_rewritten()
     {
         Assert.Equal("", Ours.Rewrite("", isOurs: false, "b.test", Now));
         Assert.Equal("alice@b.test", Ours.Rewrite("alice@b.test", isOurs: true, "b.test", Now));
@@ -65,7 +65,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void Of_many_hosts_that_forward_the_first_and_the_last_stay_in_the_address()
+    public void Repeated_forwarding_keeps_the_first_and_last_hosts_in_the_address()
     {
         var second = With("second");
         var third = With("third");
@@ -95,7 +95,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void An_address_that_lost_its_case_is_still_ours()
+    public void A_case_folded_SRS_address_is_still_valid()
     {
         var rewritten = Ours.Rewrite("Alice@A.test", isOurs: false, "b.test", Now);
 
@@ -105,7 +105,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void What_an_earlier_secret_wrote_is_read_until_the_secret_is_taken_away()
+    public void An_address_signed_with_an_old_secret_is_valid_until_that_secret_is_removed()
     {
         var rewritten = With("old").Rewrite("alice@a.test", isOurs: false, "b.test", Now);
 
@@ -138,7 +138,7 @@ public sealed class SenderRewritingTests
     [InlineData("SRS1=ABCDEF=a.test@b.test", SenderRewritingFault.Malformed)]
     [InlineData("SRS0=ABCDEF=AA=a.test=alice@b.test", SenderRewritingFault.BadHash)]
     [InlineData("SRS1=ABCDEF=a.test==x@b.test", SenderRewritingFault.BadHash)]
-    public void What_we_did_not_write_gives_nobody(string address, SenderRewritingFault fault)
+    public void A_forged_SRS_address_is_refused(string address, SenderRewritingFault fault)
     {
         Assert.Equal(fault, Ours.Restore(address, Now, out var restored));
         Assert.Equal("", restored);
@@ -160,7 +160,7 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void Any_sender_comes_back_and_any_change_of_its_address_is_found()
+    public void Any_sender_round_trips_and_tampering_is_detected()
     {
         const int senders = 2000;
         var seed = Seeds.Next();

@@ -67,7 +67,7 @@ public sealed class SmtpSessionTests
     }
 
     [Fact]
-    public void A_line_in_the_place_of_an_answer_is_the_shells_fault()
+    public void A_line_while_an_effect_is_pending_throws()
     {
         ToCommit();
 

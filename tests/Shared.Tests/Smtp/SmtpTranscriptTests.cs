@@ -18,7 +18,7 @@ public sealed class SmtpTranscriptTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Transcript_goes_as_written_line_by_line(string name)
+    public void Transcript_replays_line_by_line(string name)
     {
         var path = Path.Combine(Folder, name + ".txt");
         var expected = File.ReadAllText(path);
@@ -33,7 +33,7 @@ public sealed class SmtpTranscriptTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Transcript_goes_the_same_with_every_octet_in_its_own_segment(string name)
+    public void Transcript_replays_with_every_byte_in_its_own_segment(string name)
     {
         var expected = File.ReadAllText(Path.Combine(Folder, name + ".txt"));
 
@@ -43,7 +43,7 @@ public sealed class SmtpTranscriptTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Transcript_goes_the_same_when_octets_come_one_by_one(string name)
+    public void Transcript_replays_when_bytes_arrive_one_by_one(string name)
     {
         var expected = File.ReadAllText(Path.Combine(Folder, name + ".txt"));
         if (expected.Contains("\nR: STARTTLS", StringComparison.Ordinal))

@@ -45,7 +45,7 @@ public sealed class StatusCodeTests
     [Theory]
     [MemberData(nameof(Replies))]
     [Trait("Requirement", "EX07-RFC-3463")]
-    public void Every_reply_is_said_in_a_transcript(string name)
+    public void Every_reply_appears_in_a_transcript(string name)
     {
         var folder = Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "Transcripts", "smtp");
         var all = string.Join('\n', Directory.GetFiles(folder, "*.txt").Select(File.ReadAllText));

@@ -19,6 +19,6 @@ public sealed class CsvTextTests
     [InlineData("-12", "-12")]
     [InlineData("-", "'-")]
     [InlineData("<b>&", "<b>&")]
-    public void A_cell_is_text_to_whoever_opens_it(string cell, string field) =>
+    public void A_cell_is_never_interpreted_as_a_formula(string cell, string field) =>
         Assert.Equal($"{field},1", CsvText.Line(cell, "1"));
 }

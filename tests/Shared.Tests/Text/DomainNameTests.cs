@@ -36,11 +36,11 @@ public sealed class DomainNameTests
     [InlineData("xn--.example", "xn--.example")]
     [InlineData("xn--\u00FC.example", "xn--\u00FC.example")]
     [InlineData("xn--bcher-2pa.example", "xn--bcher-2pa.example")]
-    public void What_is_no_A_label_stays_as_it_is(string written, string labels) =>
+    public void An_invalid_A_label_is_unchanged(string written, string labels) =>
         Assert.Equal(labels, DomainName.ToUnicode(written));
 
     [Fact]
-    public void Only_a_name_with_other_letters_has_another_form()
+    public void Only_an_internationalized_name_has_a_second_form()
     {
         Assert.Null(DomainName.OtherForm("example.test"));
         Assert.Equal("xn--bcher-kva.example", DomainName.OtherForm("bücher.example"));

@@ -32,7 +32,7 @@ public sealed class SavedJsonTests
     [InlineData("// für alle\n{ \"a\": 1 }", 0)]
     [InlineData("{ \"für\": 1,", 1)]
     [InlineData("", 0)]
-    public void Other_code_pages_are_told_by_the_line_unless_a_comment_has_it(string json, int line)
+    public void Invalid_encoding_is_reported_by_line_except_in_comments(string json, int line)
     {
         SavedJson.Read(Encoding.Latin1.GetBytes(json), out var misread);
 

@@ -30,7 +30,7 @@ public sealed class TextTermsTests
     }
 
     [Fact]
-    public void Letters_that_a_search_takes_for_the_same_have_the_same_terms()
+    public void Equivalent_letters_produce_the_same_terms()
     {
         var alike = Enumerable.Range(0, char.MaxValue + 1).Select(code => $"{(char)code}ab")
             .GroupBy(text => text, StringComparer.OrdinalIgnoreCase);
@@ -60,7 +60,7 @@ public sealed class TextTermsTests
     }
 
     [Fact]
-    public void A_text_with_too_many_terms_has_one_that_says_so()
+    public void A_text_with_too_many_terms_gets_an_overflow_term()
     {
         var random = new Random(5);
         var book = string.Concat(Enumerable.Range(0, 40_000).Select(_ => (char)random.Next(0x4E00, 0x9FFF)));

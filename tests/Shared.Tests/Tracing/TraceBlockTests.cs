@@ -16,7 +16,7 @@ public sealed class TraceBlockTests
         Recipient: "bob@bücher.example", Reason: "550 5.1.1 User unknown");
 
     [Fact]
-    public void Events_come_out_as_they_went_in()
+    public void Events_round_trip()
     {
         var most = new TraceEvent(
             DateTimeOffset.UnixEpoch.AddYears(200), TraceKind.Removed, new BodyId(long.MaxValue),
@@ -32,7 +32,7 @@ public sealed class TraceBlockTests
     }
 
     [Fact]
-    public void Of_a_block_that_is_cut_off_what_stands_before_is_read()
+    public void A_truncated_block_yields_its_complete_events()
     {
         var whole = Block(Delivered, Refused);
         for (var length = 1; length < whole.Length; length++)
@@ -44,7 +44,7 @@ public sealed class TraceBlockTests
     }
 
     [Fact]
-    public void Octets_that_are_no_events_end_the_reading()
+    public void Invalid_bytes_end_the_reading()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);
@@ -79,7 +79,7 @@ public sealed class TraceBlockTests
 
     [Theory]
     [MemberData(nameof(Filters), DisableDiscoveryEnumeration = true)]
-    public void A_filter_takes_what_it_names_and_its_keys_say_so_before(TraceFilter filter, int count)
+    public void A_filter_and_its_block_keys_match_the_same_events(TraceFilter filter, int count)
     {
         var block = new TraceBlockWriter(Start);
         block.Add(Delivered);
@@ -92,7 +92,7 @@ public sealed class TraceBlockTests
     [InlineData(1, TraceKeys.OctetsMin)]
     [InlineData(100, 256)]
     [InlineData(3000, TraceKeys.OctetsMax)]
-    public void Keys_find_what_was_added_in_as_few_octets_as_it_needs(int count, int octetsMax)
+    public void Block_keys_are_compact_and_find_every_added_value(int count, int octetsMax)
     {
         var keys = new TraceKeys();
         for (var i = 0; i < count; i++)

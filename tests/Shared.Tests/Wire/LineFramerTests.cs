@@ -34,7 +34,7 @@ public sealed class LineFramerTests
     [InlineData("12345678901234567890\r\nb\r\n", "!TooLong|b")]
     [InlineData("12345678901234567890\nb\r\n", "!TooLong|b")]
     [InlineData("123456789\n", "!BareLineFeed")]
-    public void Lines_are_cut_in_every_split_alike(string text, string expected)
+    public void Lines_are_framed_identically_in_every_split(string text, string expected)
     {
         var octets = Encoding.ASCII.GetBytes(text);
 
@@ -63,7 +63,7 @@ public sealed class LineFramerTests
     }
 
     [Fact]
-    public void Random_octets_are_cut_alike_in_random_splits()
+    public void Random_bytes_are_framed_identically_in_random_splits()
     {
         var seed = Seeds.Next();
         var random = new Random(seed);

@@ -56,7 +56,7 @@ public sealed class ProxyHeaderTests
     [InlineData(Start + @"\x11\x11\x00\x0C")]
     [InlineData(Start + @"\x21\x11\x00\x04\xC0\x00\x02\x01")]
     [InlineData(Start + @"\x21\x11\xFF\xFF")]
-    public void What_is_no_header_is_refused(string text)
+    public void An_invalid_header_is_refused(string text)
     {
         var buffer = new ReadOnlySequence<byte>(OctetText.Parse(text));
 

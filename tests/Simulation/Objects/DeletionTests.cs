@@ -16,7 +16,7 @@ public sealed class DeletionTests : IDisposable
     public DeletionTests() => Migrator.Run(_empty, DateTimeOffset.UnixEpoch);
 
     [Fact]
-    public Task What_is_promised_for_backups_holds_whatever_goes_wrong() => WithoutContext(() =>
+    public Task Backup_guarantees_hold_under_random_faults() => WithoutContext(() =>
     {
         var (first, seeds) =
             Number("MAILCLUSTER_SEED") is { } one ? (one, 1) : (1, Number("MAILCLUSTER_SEEDS") ?? 1500);
@@ -39,7 +39,8 @@ public sealed class DeletionTests : IDisposable
     [InlineData(DroppedRule.AClaimRestartsTheWait, "mail is lost")]
     [InlineData(DroppedRule.OnlyTheOwnerDeletes, "mail is lost")]
     [InlineData(DroppedRule.OrphansAreReleased, "objects are left")]
-    public Task Each_rule_is_needed(DroppedRule rule, string expected) => WithoutContext(() => Assert.Contains(
+    public Task Removing_any_deletion_rule_breaks_a_guarantee(DroppedRule rule, string expected) =>
+        WithoutContext(() => Assert.Contains(
         expected,
         Enumerable.Range(1, FoundWithin).Select(seed =>
         {

@@ -33,7 +33,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void A_permit_given_back_at_one_node_is_free_for_a_node_that_was_refused_at_once()
+    public void A_permit_released_on_one_node_is_immediately_available_on_another()
     {
         Assert.Equal(Admission.Admitted, Admit(Two, 1));
         Assert.Equal(Admission.TooMany, Admit(Three, 1));
@@ -46,7 +46,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void Giving_back_twice_is_as_once_and_asking_twice_too()
+    public void Acquire_and_release_are_idempotent()
     {
         Assert.Equal(Admission.Admitted, Admit(Two, 2, connection: 7));
         Assert.Equal(Admission.Admitted, Admit(Two, 2, connection: 7));
@@ -58,7 +58,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void A_new_home_knows_after_a_move_what_every_node_holds()
+    public void After_a_move_the_new_owner_knows_the_permits_of_every_node()
     {
         Admit(One, 3);
         Admit(Two, 3);
@@ -72,7 +72,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void A_release_that_goes_to_the_old_home_is_known_to_the_new_one_within_a_report()
+    public void A_release_sent_to_the_old_owner_reaches_the_new_one_with_the_next_report()
     {
         Admit(Three, 1);
         _cluster.Scheduler.Run(async () =>
@@ -114,7 +114,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void When_the_home_dies_its_heir_counts_what_the_living_hold()
+    public void After_a_failover_the_new_owner_counts_the_permits_of_live_nodes()
     {
         Admit(One, 20);
         Admit(Two, 20);
@@ -127,7 +127,7 @@ public sealed class LimitsClusterTests : IDisposable
     }
 
     [Fact]
-    public void A_home_that_was_not_told_all_grants_nothing_until_it_is()
+    public void An_owner_grants_nothing_until_all_nodes_have_reported()
     {
         _cluster.Network.Partition(new NodeId(2), new NodeId(3));
         _cluster.Scheduler.Advance(TimeSpan.FromSeconds(4));
@@ -223,7 +223,7 @@ public sealed class LimitsClusterTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-08")]
-    public void A_rate_counts_over_all_nodes_and_begins_anew_with_a_new_home()
+    public void A_rate_counts_over_all_nodes_and_restarts_with_a_new_owner()
     {
         Assert.Equal(RateVerdict.Taken, Take(One));
         Assert.Equal(RateVerdict.Taken, Take(Two));
@@ -234,7 +234,7 @@ public sealed class LimitsClusterTests : IDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-19")]
-    public void A_debt_made_at_one_node_is_paid_at_another()
+    public void A_tarpit_delay_incurred_on_one_node_applies_on_another()
     {
         Two.Limits.OweTarpit(Source);
         _cluster.Scheduler.Advance(TimeSpan.FromMilliseconds(1));

@@ -15,22 +15,22 @@ public sealed class LimitsFaultTests
     private const int PlantedSeeds = 25;
 
     [Fact]
-    public void Whatever_happens_to_nodes_no_source_exceeds_its_limit_and_no_permit_is_lost() =>
+    public void Under_node_faults_no_source_exceeds_its_limit_and_no_permit_leaks() =>
         Check(admitsUnasked: false);
 
     [Fact]
-    public void Who_is_let_in_unasked_is_at_most_the_limit_at_each_node_and_counts_when_the_home_is_there() =>
+    public void Without_an_owner_each_node_admits_up_to_the_limit_and_reports_later() =>
         Check(admitsUnasked: true);
 
     [Fact]
-    public void A_node_that_does_not_report_what_it_holds_is_found() => AssertFound(message =>
+    public void The_checker_detects_a_node_that_does_not_report_its_permits() => AssertFound(message =>
     {
         (message as HeldPermitsReport)?.Permits.Clear();
         return message;
     });
 
     [Fact]
-    public void A_permit_that_leaks_is_found() => AssertFound(message =>
+    public void The_checker_detects_a_leaked_permit() => AssertFound(message =>
     {
         // The owner never learns that a connection was released: a report waits for a part that does not come.
         (message as HeldPermitsReport)?.Parts += 1;

@@ -23,7 +23,7 @@ public sealed class SourceShardTests
     }
 
     [Fact]
-    public void Homes_are_where_they_always_were() => Assert.Equal(
+    public void The_mapping_from_sources_to_shards_is_stable() => Assert.Equal(
         "540 148 929 350 400 297 538 49",
         string.Join(
             ' ',
@@ -37,7 +37,7 @@ public sealed class SourceShardTests
             SourceLimits.ShardOf("Ä", RateKey.All).Number));
 
     [Fact]
-    public void Addresses_in_a_row_spread_over_all_shards()
+    public void Consecutive_addresses_spread_over_all_shards()
     {
         var counts = new int[MailboxId.Shards];
         for (var i = 0; i < 1000 * MailboxId.Shards; i++)

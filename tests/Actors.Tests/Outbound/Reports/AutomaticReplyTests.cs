@@ -32,7 +32,7 @@ public sealed class AutomaticReplyTests
     [InlineData("To: everybody@example.test\r\n", ReplyHindrance.NotToUser)]
     [InlineData("To: undisclosed-recipients:;\r\n", ReplyHindrance.NotToUser)]
     [InlineData("", ReplyHindrance.NotToUser)]
-    public void Only_letters_to_the_user_are_answered(string header, ReplyHindrance why) => Assert.Equal(
+    public void Only_personal_messages_to_the_user_are_answered(string header, ReplyHindrance why) => Assert.Equal(
         why, AutomaticReply.HindranceOf(
             Encoding.UTF8.GetBytes($"{header}\r\nTo: alice@example.test"), "bob@elsewhere.test", Addresses));
 
@@ -47,11 +47,11 @@ public sealed class AutomaticReplyTests
     [InlineData("Alice+me@example.test", ReplyHindrance.OwnMessage)]
     [InlineData("owner@shop.test", ReplyHindrance.None)]
     [InlineData("norep@shop.test", ReplyHindrance.None)]
-    public void Only_people_are_answered(string sender, ReplyHindrance why) =>
+    public void Automated_senders_get_no_reply(string sender, ReplyHindrance why) =>
         Assert.Equal(why, AutomaticReply.HindranceOf(Encoding.UTF8.GetBytes(Letter + "\r\n"), sender, Addresses));
 
     [Fact]
-    public void A_reply_is_in_force_from_its_beginning_up_to_its_end()
+    public void A_reply_is_active_from_its_start_until_its_end()
     {
         Assert.True(AutomaticReply.IsInForce(new("", "", null, null), Now));
         Assert.True(AutomaticReply.IsInForce(new("", "", Now, Now.AddDays(1)), Now));
@@ -60,7 +60,7 @@ public sealed class AutomaticReplyTests
     }
 
     [Fact]
-    public void A_reply_belongs_to_the_letter_and_asks_for_no_answer()
+    public void A_reply_references_the_message_and_suppresses_further_replies()
     {
         var written = Write(
             new("", "I am away.\nBack on Monday.\n", null, null),
@@ -83,7 +83,7 @@ public sealed class AutomaticReplyTests
     [Theory]
     [InlineData("bob@elsewhere.test", SmtpBodyKind.SevenBit)]
     [InlineData("jörg@elsewhere.test", SmtpBodyKind.EightBitMime)]
-    public void A_reply_says_what_the_user_wrote_in_any_language(string sender, SmtpBodyKind kind)
+    public void A_reply_preserves_the_users_text_in_any_language(string sender, SmtpBodyKind kind)
     {
         var text = "Ich bin im Urlaub. 休暇中です。\n" + new string('x', 3000) + "\n";
         var written = Write(new("Bin\r\nBcc: weg@example.test", text, null, null), "", sender);
@@ -101,7 +101,7 @@ public sealed class AutomaticReplyTests
     [Theory]
     [InlineData("jörg@example.test", "jörg@example.test", true)]
     [InlineData("alice@exämple.test", "alice@xn--exmple-cua.test", false)]
-    public void A_user_is_named_in_UTF8_only_where_there_is_no_other_way(
+    public void The_users_address_is_in_UTF8_only_if_it_has_no_ASCII_form(
         string address, string told, bool isSmtpUtf8)
     {
         var written = AutomaticReply.Write(
@@ -114,7 +114,7 @@ public sealed class AutomaticReplyTests
     }
 
     [Fact]
-    public void References_of_a_long_talk_stay_bounded()
+    public void References_of_a_long_thread_stay_bounded()
     {
         var ids = string.Join(' ', Enumerable.Range(0, 100).Select(x => $"<{x}@a.test>"));
 

@@ -46,7 +46,7 @@ public sealed class DeliveryReportTests
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-3462")]
-    public void A_report_tells_people_and_programs_what_is_known()
+    public void A_DSN_has_a_human_readable_and_a_machine_readable_part()
     {
         var carol = new ReportedRecipient(
             "carol@far.test", ReportedAction.Delayed, new(0, "4.4.1", "No host of far.test answers"), NotifyOn.Delay)
@@ -103,7 +103,7 @@ public sealed class DeliveryReportTests
     [InlineData(ReturnedPart.Headers, ReportedAction.Failed, "text/rfc822-headers")]
     [InlineData(ReturnedPart.Unsaid, ReportedAction.Failed, "text/rfc822-headers")]
     [Trait("Requirement", "EX07-RFC-3461")]
-    public void As_much_comes_back_as_the_sender_wants(ReturnedPart wanted, ReportedAction action, string type)
+    public void A_DSN_returns_the_content_that_RET_requests(ReturnedPart wanted, ReportedAction action, string type)
     {
         var returned = Returned(Message(Header + "Pizza?\r\n") with { Return = wanted }, Bob with { Action = action });
 
@@ -118,7 +118,7 @@ public sealed class DeliveryReportTests
     [InlineData("<size>")]
     [InlineData("<tls>")]
     [InlineData("<cut>")]
-    public void What_cannot_come_back_whole_comes_back_as_its_header(string body)
+    public void A_DSN_returns_only_the_header_if_the_full_message_cannot_be_returned(string body)
     {
         var message = body switch
         {
@@ -138,7 +138,7 @@ public sealed class DeliveryReportTests
     [Theory]
     [InlineData("alice@example.test", SmtpBodyKind.SevenBit)]
     [InlineData("älice@example.test", SmtpBodyKind.EightBitMime)]
-    public void Addresses_in_UTF8_are_told_in_the_international_form(string sender, SmtpBodyKind kind)
+    public void UTF8_addresses_produce_an_internationalized_DSN(string sender, SmtpBodyKind kind)
     {
         const string header = "Subject: Grüße\r\n\r\n";
         var jörg = Bob with
@@ -168,7 +168,7 @@ public sealed class DeliveryReportTests
     }
 
     [Fact]
-    public void Without_SMTPUTF8_the_part_for_programs_is_plain_ASCII()
+    public void Without_SMTPUTF8_the_delivery_status_part_is_ASCII()
     {
         var bob = Bob with
         {
@@ -186,7 +186,7 @@ public sealed class DeliveryReportTests
     }
 
     [Fact]
-    public void What_strangers_wrote_adds_no_field_and_no_part()
+    public void Untrusted_text_cannot_inject_a_field_or_a_part()
     {
         const string evil = "x\r\n\r\nAction: delivered\r\n--b\r\nBcc: all@example.test\u2028\u0085\u202Ey\0";
         var given = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
@@ -221,7 +221,7 @@ public sealed class DeliveryReportTests
     }
 
     [Fact]
-    public void A_long_reply_is_wrapped_for_people()
+    public void A_long_reply_is_wrapped_in_the_human_readable_part()
     {
         var reply = new RemoteReply(554, "5.7.1", string.Join(' ', Enumerable.Repeat("refused", 30)));
 
@@ -236,7 +236,7 @@ public sealed class DeliveryReportTests
     [InlineData("\"a b\"@example.test")]
     [InlineData("o'neil+x=y@[192.0.2.1]")]
     [InlineData("alice@[IPv6:2001:db8::1]")]
-    public void Odd_senders_hear_of_their_mail(string sender)
+    public void Senders_with_unusual_addresses_get_a_DSN(string sender)
     {
         var written = DeliveryReport.Write(Message(Header) with { Sender = sender }, [Bob], new(1), Now);
         using var report = Parse(written);
@@ -247,7 +247,7 @@ public sealed class DeliveryReportTests
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-3462")]
-    public async Task Python_reads_a_report()
+    public async Task Python_parses_a_DSN()
     {
         var longReply = new RemoteReply(554, "5.7.1", string.Join(' ', Enumerable.Repeat("refused", 40)));
         var written = DeliveryReport.Write(

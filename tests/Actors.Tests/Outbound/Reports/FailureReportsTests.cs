@@ -11,7 +11,7 @@ public sealed class FailureReportsTests
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(4, true)]
-    public void Refusals_at_several_domains_share_one_report_also_across_a_crash(ulong seed, bool crashes)
+    public void Rejections_at_several_domains_share_one_bounce_even_across_a_crash(ulong seed, bool crashes)
     {
         using var run = new OutboundRun(seed);
         Send(run, "no@a.test", "no@b.test", "bob@c.test", "bob@silent.test");
@@ -36,7 +36,7 @@ public sealed class FailureReportsTests
     }
 
     [Fact]
-    public void A_message_that_expires_at_two_silent_domains_comes_back_once()
+    public void A_message_that_expires_at_two_unresponsive_domains_bounces_once()
     {
         using var run = new OutboundRun(options: new()
         {
@@ -54,7 +54,7 @@ public sealed class FailureReportsTests
     }
 
     [Fact]
-    public void A_shared_report_that_cannot_be_made_is_made_later_without_another_transfer()
+    public void A_failed_shared_bounce_is_created_later_without_another_transfer()
     {
         using var run = new OutboundRun { BodyReadsToFail = 2 };
         Send(run, "no@a.test", "bob@silent.test");
@@ -68,7 +68,7 @@ public sealed class FailureReportsTests
     }
 
     [Fact]
-    public void One_report_names_at_most_50_recipients()
+    public void One_bounce_lists_at_most_50_recipients()
     {
         using var run = new OutboundRun();
         Send(run, [.. Enumerable.Range(0, 60).Select(static number => $"no{number}@d{number % 3}.test")]);

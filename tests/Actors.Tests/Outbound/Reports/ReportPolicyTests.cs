@@ -15,7 +15,7 @@ public sealed class ReportPolicyTests
     [InlineData(NotifyOn.Delay, false, true, false)]
     [InlineData(NotifyOn.Success, false, false, true)]
     [InlineData(NotifyOn.Success | NotifyOn.Failure | NotifyOn.Delay, true, true, true)]
-    public void A_sender_hears_what_he_asked_for(NotifyOn notify, bool failure, bool delay, bool success)
+    public void A_sender_gets_the_DSNs_that_NOTIFY_requests(NotifyOn notify, bool failure, bool delay, bool success)
     {
         bool IsDue(ReportedAction action) => ReportPolicy.IsDue("alice@example.test", notify, action);
 
@@ -27,7 +27,7 @@ public sealed class ReportPolicyTests
     }
 
     [Fact]
-    public void The_null_sender_hears_nothing()
+    public void The_null_sender_gets_no_DSN()
     {
         const NotifyOn all = NotifyOn.Success | NotifyOn.Failure | NotifyOn.Delay;
 
@@ -36,7 +36,7 @@ public sealed class ReportPolicyTests
     }
 
     [Fact]
-    public void One_report_names_those_of_an_attempt_that_the_sender_wants_to_hear_of()
+    public void One_DSN_lists_the_recipients_of_an_attempt_that_requested_it()
     {
         var reply = new RemoteReply(550, "5.1.1", "User unknown");
         ReportedRecipient[] all =
