@@ -44,29 +44,21 @@ internal sealed class ActivityOperations(
             Top(rows, static row => row.Refusals));
     }
 
-    public async Task<Outcome<Page<RecentLoginView>>> ListLoginsAsync(
-        Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadMailbox) is { } denied)
+    public Task<Outcome<Page<RecentLoginView>>> ListLoginsAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        .RunAsync<Page<RecentLoginView>>(async account =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        var found = logins.Waiting(account.Id);
-        found.AddRange(await store.ListLoginsAsync(account.Id, logins.Oldest, cancellationToken));
-        return new Page<RecentLoginView>(
-            [
-                .. found.OrderByDescending(static login => login.Time)
-                    .DistinctBy(static login => (login.Protocol, login.Source)).Take(ActivityStore.LoginsPerUserMax)
-                    .Select(static login => new RecentLoginView(login.Time, login.Protocol, login.Source)),
-            ],
-            null);
-    }
+            var found = logins.Waiting(account.Id);
+            found.AddRange(await store.ListLoginsAsync(account.Id, logins.Oldest, cancellationToken));
+            return new Page<RecentLoginView>(
+                [
+                    .. found.OrderByDescending(static login => login.Time)
+                        .DistinctBy(static login => (login.Protocol, login.Source)).Take(ActivityStore.LoginsPerUserMax)
+                        .Select(static login => new RecentLoginView(login.Time, login.Protocol, login.Source)),
+                ],
+                null);
+        });
 
     private static ActivityHourView[] Hours(ILookup<DateTimeOffset, ActivityHour> rows, DateTimeOffset first, int count)
     {

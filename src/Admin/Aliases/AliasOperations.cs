@@ -7,27 +7,14 @@ namespace MailCluster.Admin.Aliases;
 
 internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets)
 {
-    public async Task<Outcome<Page<AliasView>>> ListAsync(
-        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadTenant) is { } denied)
+    public Task<Outcome<Page<AliasView>>> ListAsync(
+        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).Validate(() => page.Fault)
+        .RunAsync<Page<AliasView>>(async _ =>
         {
-            return denied;
-        }
-
-        if (page.Fault is { } fault)
-        {
-            return fault;
-        }
-
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var rows = await directory.ListAliasesAsync(domain, page.After, page.RowsToRead, cancellationToken);
-        return page.Of(rows, View, row => row.LocalPart);
-    }
+            var rows = await directory.ListAliasesAsync(domain, page.After, page.RowsToRead, cancellationToken);
+            return page.Of(rows, View, row => row.LocalPart);
+        });
 
     public async Task<Outcome<AliasView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>

@@ -10,13 +10,12 @@ namespace MailCluster.Admin.AppPasswords;
 internal sealed class AppPasswordOperations(
     CallerDirectory lookup, IPasswordStore passwords, AccountOptions options, TimeProvider time)
 {
-    public async Task<Outcome<Page<AppPasswordView>>> ListAsync(
+    public Task<Outcome<Page<AppPasswordView>>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } account
-            ? new Page<AppPasswordView>(
-                [.. account.AppPasswords.Select(one => new AppPasswordView(one.Name, one.Created, one.LastUsed))], null)
-            : Refusal.NotFound("user", address);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(account =>
+            new Page<AppPasswordView>(
+                [.. account.AppPasswords.Select(one => new AppPasswordView(one.Name, one.Created, one.LastUsed))],
+                null));
 
     public async Task<Outcome<MadeAppPassword>> AddAsync(
         Caller caller, string address, NewAppPassword wanted, CancellationToken cancellationToken)
@@ -61,21 +60,12 @@ internal sealed class AppPasswordOperations(
         };
     }
 
-    public async Task<Refusal?> RevokeAsync(
-        Caller caller, string address, string name, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ResetPassword) is { } denied)
+    public Task<Refusal?> RevokeAsync(
+        Caller caller, string address, string name, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ResetPassword, address, cancellationToken).RunAsync(async account =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        using var audit = caller.Audit("app-password.revoke", account).Set("name", name, null);
-        return await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
-            ? null : Refusal.NotFound("app password", name);
-    }
+            using var audit = caller.Audit("app-password.revoke", account).Set("name", name, null);
+            return await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
+                ? null : Refusal.NotFound("app password", name);
+        });
 }

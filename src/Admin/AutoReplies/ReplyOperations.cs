@@ -16,22 +16,13 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
     /// <summary>The encoded subject must fit into one header line (RFC 5322 §2.1.1).</summary>
     public const int SubjectLengthMax = 200;
 
-    public async Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadMailbox) is { } denied)
+    public Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<ReplyView>(async account =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        return await replies.FindAsync(account.Id.Mailbox, cancellationToken) is { } reply
-            ? new ReplyView(reply.Text, reply.Subject.Length == 0 ? null : reply.Subject, reply.From, reply.Until)
-            : new ReplyView("");
-    }
+            return await replies.FindAsync(account.Id.Mailbox, cancellationToken) is { } reply
+                ? new ReplyView(reply.Text, reply.Subject.Length == 0 ? null : reply.Subject, reply.From, reply.Until)
+                : new ReplyView("");
+        });
 
     public async Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>

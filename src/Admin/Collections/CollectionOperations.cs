@@ -20,30 +20,23 @@ internal sealed class CollectionOperations(
     CallerDirectory lookup, ICollectionStore store, CollectionChanges changes, PublicationStore publications,
     PublicEndpoints endpoints, AuditLog auditLog)
 {
-    public async Task<Outcome<Page<CollectionView>>> ListAsync(
-        Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadMailbox) is { } denied)
+    public Task<Outcome<Page<CollectionView>>> ListAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        .RunAsync<Page<CollectionView>>(async user =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
-        var all = await store.ListAsync(user.Id.Mailbox, cancellationToken);
-        var chosen = InvitationCalendar.Of(all).Id;
-        return new Page<CollectionView>(
-            [
-                .. all.Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
-                    .OrderBy(static each => each.Kind)
-                    .Select(each => View(caller, user, each, published) with { TakesInvitations = each.Id == chosen }),
-            ],
-            null);
-    }
+            var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
+            var all = await store.ListAsync(user.Id.Mailbox, cancellationToken);
+            var chosen = InvitationCalendar.Of(all).Id;
+            return new Page<CollectionView>(
+                [
+                    .. all.Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
+                        .OrderBy(static each => each.Kind)
+                        .Select(
+                            each => View(caller, user, each, published) with { TakesInvitations = each.Id == chosen }),
+                ],
+                null);
+        });
 
     public async Task<Outcome<CollectionView>> AddAsync(
         Caller caller, string address, string kind, NewCollection wanted, CancellationToken cancellationToken)
@@ -162,32 +155,23 @@ internal sealed class CollectionOperations(
     }
 
     /// <summary>Checks the permission, and finds the user and, unless the name is null, the collection.</summary>
-    public async Task<Outcome<CollectionTarget>> FindAsync(
+    public Task<Outcome<CollectionTarget>> FindAsync(
         Caller caller, Permission permission, string address, string kind, string? name,
-        CancellationToken cancellationToken)
-    {
-        if (caller.Require(permission) is { } denied)
+        CancellationToken cancellationToken) =>
+        lookup.User(caller, permission, address, cancellationToken).RunAsync<CollectionTarget>(async user =>
         {
-            return denied;
-        }
+            if (CollectionKinds.Parse(kind) is not { } type)
+            {
+                return Refusal.Invalid("The kind", "Use calendars or contacts.");
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        if (CollectionKinds.Parse(kind) is not { } type)
-        {
-            return Refusal.Invalid("The kind", "Use calendars or contacts.");
-        }
-
-        var all = (await store.ListAsync(user.Id.Mailbox, cancellationToken)).RemoveAll(each => each.Kind != type);
-        return name is null ? new CollectionTarget(user, type, all)
-            : CollectionNames.CheckUnique(all, type, name) is { } ambiguous ? ambiguous
-            : CollectionNames.Find(all, type, name) is { } named
-                ? new CollectionTarget(user, type, all) { Named = named }
-            : Refusal.NotFound(type.Noun(), name);
-    }
+            var all = (await store.ListAsync(user.Id.Mailbox, cancellationToken)).RemoveAll(each => each.Kind != type);
+            return name is null ? new CollectionTarget(user, type, all)
+                : CollectionNames.CheckUnique(all, type, name) is { } ambiguous ? ambiguous
+                : CollectionNames.Find(all, type, name) is { } named
+                    ? new CollectionTarget(user, type, all) { Named = named }
+                : Refusal.NotFound(type.Noun(), name);
+        });
 
     private static Refusal? CheckView(string view) =>
         view is PublicationView.Full or PublicationView.Busy ? null : Refusal.Invalid("The view", "Use full or busy.");

@@ -37,61 +37,55 @@ internal sealed class DirectoryOperations(
             row.Report is null ? null : JsonSerializer.Deserialize(row.Report, DirectoryJson.Default.SyncReport));
     }
 
-    public async Task<Outcome<DirectoryView>> SetAsync(
-        Caller caller, string tenant, DirectoryRequest request, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Outcome<DirectoryView>> SetAsync(
+        Caller caller, string tenant, DirectoryRequest request, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<DirectoryView>(async found =>
         {
-            return denied;
-        }
+            var row = await store.FindAsync(found.Id, cancellationToken);
+            var before = row is null ? null : DirectorySettings.Parse(row.Settings);
+            var domains = await tenants.ListDomainsAsync(found.Id, 1, cancellationToken);
+            var applied = DirectoryRequestRules.Apply(before, request, domains.FirstOrDefault());
+            if (applied.IsRefused)
+            {
+                return applied.Refusal;
+            }
 
-        if (await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not { } found)
-        {
-            return Refusal.NotFound("tenant", tenant);
-        }
+            var settings = applied.Value;
+            if ((CheckServers(settings) ?? CheckPassword(caller, request.BindPassword, before, settings))
+                is { } refusal)
+            {
+                return refusal;
+            }
 
-        var row = await store.FindAsync(found.Id, cancellationToken);
-        var before = row is null ? null : DirectorySettings.Parse(row.Settings);
-        var domains = await tenants.ListDomainsAsync(found.Id, 1, cancellationToken);
-        var applied = DirectoryRequestRules.Apply(before, request, domains.FirstOrDefault());
-        if (applied.IsRefused)
-        {
-            return applied.Refusal;
-        }
+            // The key may also be in the certificate's own text.
+            var keyText = string.IsNullOrWhiteSpace(request.ClientKey) ? null : request.ClientKey;
+            var key = settings.ClientCertificate is not { } certificate ? null
+                : DirectoryRequestRules.KeyOf(certificate, keyText ?? request.ClientCertificate ?? "") is { } pem
+                    ? secrets.ProtectText(SecretColumns.DirectoryClientKey, pem)
+                : keyText is null && certificate == before?.ClientCertificate ? row?.ClientKey : null;
+            if (key is null && (settings.ClientCertificate ?? keyText) is not null)
+            {
+                return Refusal.Invalid(
+                    "The client key",
+                    "Give the client certificate together with its own key, in PEM and not encrypted.");
+            }
 
-        var settings = applied.Value;
-        if ((CheckServers(settings) ?? CheckPassword(caller, request.BindPassword, before, settings)) is { } refusal)
-        {
-            return refusal;
-        }
+            var password = request.BindPassword is { } given
+                ? secrets.ProtectText(SecretColumns.DirectoryPassword, given)
+                : settings.BindDn is null ? null : row?.BindPassword;
+            using var audit = caller.Audit("directory.set", found.Id, found.Name);
+            var old = before is null ? [] : DirectoryText.Settings(before).ToDictionary();
+            foreach (var (name, value) in DirectoryText.Settings(settings))
+            {
+                _ = audit.Set(name.ToLowerInvariant(), old.GetValueOrDefault(name), value);
+            }
 
-        // The key may also be in the certificate's own text.
-        var keyText = string.IsNullOrWhiteSpace(request.ClientKey) ? null : request.ClientKey;
-        var key = settings.ClientCertificate is not { } certificate ? null
-            : DirectoryRequestRules.KeyOf(certificate, keyText ?? request.ClientCertificate ?? "") is { } pem
-                ? secrets.ProtectText(SecretColumns.DirectoryClientKey, pem)
-            : keyText is null && certificate == before?.ClientCertificate ? row?.ClientKey : null;
-        if (key is null && (settings.ClientCertificate ?? keyText) is not null)
-        {
-            return Refusal.Invalid(
-                "The client key", "Give the client certificate together with its own key, in PEM and not encrypted.");
-        }
-
-        var password = request.BindPassword is { } given ? secrets.ProtectText(SecretColumns.DirectoryPassword, given)
-            : settings.BindDn is null ? null : row?.BindPassword;
-        using var audit = caller.Audit("directory.set", found.Id, found.Name);
-        var old = before is null ? [] : DirectoryText.Settings(before).ToDictionary();
-        foreach (var (name, value) in DirectoryText.Settings(settings))
-        {
-            _ = audit.Set(name.ToLowerInvariant(), old.GetValueOrDefault(name), value);
-        }
-
-        _ = audit.Set("bind password", null, request.BindPassword is null ? null : "changed");
-        _ = await store.SetAsync(
-            found.Id, JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings), password, key,
-            settings.Interval, cancellationToken);
-        return await FindAsync(caller, tenant, cancellationToken);
-    }
+            _ = audit.Set("bind password", null, request.BindPassword is null ? null : "changed");
+            _ = await store.SetAsync(
+                found.Id, JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings), password, key,
+                settings.Interval, cancellationToken);
+            return await FindAsync(caller, tenant, cancellationToken);
+        });
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string tenant, CancellationToken cancellationToken)
     {
@@ -213,21 +207,12 @@ internal sealed class DirectoryOperations(
         return new(address, refusal is null, refusal ?? "The directory accepts the password.");
     }
 
-    private async Task<Outcome<TenantDirectoryRow>> FindRowAsync(
-        Caller caller, Permission permission, string tenant, CancellationToken cancellationToken)
-    {
-        if (caller.Require(permission) is { } denied)
+    private Task<Outcome<TenantDirectoryRow>> FindRowAsync(
+        Caller caller, Permission permission, string tenant, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, permission, tenant, cancellationToken).RunAsync<TenantDirectoryRow>(async found =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindTenantAsync(caller, tenant, cancellationToken) is not { } found)
-        {
-            return Refusal.NotFound("tenant", tenant);
-        }
-
-        return await store.FindAsync(found.Id, cancellationToken) is { } row ? row : new Refusal(
-            RefusalKind.NotFound, NoDirectory,
-            $"The tenant {found.Name} has no directory. Connect one with \"mailcluster directory set\".");
-    }
+            return await store.FindAsync(found.Id, cancellationToken) is { } row ? row : new Refusal(
+                RefusalKind.NotFound, NoDirectory,
+                $"The tenant {found.Name} has no directory. Connect one with \"mailcluster directory set\".");
+        });
 }

@@ -5,26 +5,17 @@ namespace MailCluster.Admin.Discovery;
 /// <summary>Lists what a user enters into a mail client.</summary>
 internal sealed class ClientSettingsOperations(CallerDirectory lookup, PublicEndpoints endpoints)
 {
-    public async Task<Outcome<ClientSettingsView>> GetAsync(
-        Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadMailbox) is { } denied)
+    public Task<Outcome<ClientSettingsView>> GetAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(account =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        var path = endpoints.WebOrigin is not null && ClientAddress.Parse(account.Address) is { } parsed
-            && AppleProfile.Of(parsed, endpoints) is not null
-            ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}" : null;
-        return new ClientSettingsView(
-            account.Address, [.. endpoints.Servers.Select(View)], path,
-            path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl);
-    }
+            var path = endpoints.WebOrigin is not null && ClientAddress.Parse(account.Address) is { } parsed
+                && AppleProfile.Of(parsed, endpoints) is not null
+                ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}" : null;
+            return new ClientSettingsView(
+                account.Address, [.. endpoints.Servers.Select(View)], path,
+                path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl);
+        });
 
     private static ClientServerView View(ClientServer server) => new(
         server.Protocol.ToString().ToUpperInvariant(), server.HostName, server.Port,

@@ -9,12 +9,10 @@ namespace MailCluster.Admin.Discovery;
 internal sealed class MtaStsOperations(
     CallerDirectory lookup, DomainSettingStore settings, PublicEndpoints endpoints, DomainRecords records)
 {
-    public async Task<Outcome<MtaStsView>> GetAsync(
+    public Task<Outcome<MtaStsView>> GetAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
-            ? Refusal.NotFound("domain", domain)
-        : View((await settings.FindAsync(owned.Name, cancellationToken)).MtaStsMode);
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).RunAsync<MtaStsView>(async owned =>
+            View((await settings.FindAsync(owned.Name, cancellationToken)).MtaStsMode));
 
     public async Task<Outcome<MtaStsView>> SetAsync(
         Caller caller, string domain, MtaStsRequest request, CancellationToken cancellationToken)

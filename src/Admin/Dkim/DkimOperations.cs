@@ -17,91 +17,66 @@ internal sealed class DkimOperations(
 
     public const int RotationDaysMax = 3650;
 
-    public async Task<Outcome<DkimSettings>> GetSettingsAsync(
-        Caller caller, string domain, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadTenant) is { } denied)
+    public Task<Outcome<DkimSettings>> GetSettingsAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).RunAsync<DkimSettings>(async owned =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var stored = await settings.FindAsync(owned.Name, cancellationToken);
-        return new DkimSettings(stored.DkimAlgorithms, stored.DkimRotationDays);
-    }
+            var stored = await settings.FindAsync(owned.Name, cancellationToken);
+            return new DkimSettings(stored.DkimAlgorithms, stored.DkimRotationDays);
+        });
 
     /// <summary>Replaces both settings, and creates a key for a chosen algorithm that has none.</summary>
-    public async Task<Outcome<DkimSettings>> SetSettingsAsync(
-        Caller caller, string domain, DkimSettings request, CancellationToken cancellationToken)
-    {
-        if ((caller.Require(Permission.ChangeTenant) ?? Check(request)) is { } refusal)
+    public Task<Outcome<DkimSettings>> SetSettingsAsync(
+        Caller caller, string domain, DkimSettings request, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, domain, cancellationToken).Validate(() => Check(request))
+        .RunAsync<DkimSettings>(async owned =>
         {
-            return refusal;
-        }
+            var old = await settings.FindAsync(owned.Name, cancellationToken);
+            var algorithms = request.Algorithms is { } named
+                ? DkimKeyring.Algorithms.Intersect(named.Select(AlgorithmOf).OfType<string>()).ToArray() : null;
+            using (caller.Audit("dkim.settings", owned).Set("algorithms", old.DkimAlgorithms, algorithms)
+                .Set("rotationDays", old.DkimRotationDays, request.RotationDays))
+            {
+                await settings.SetDkimAsync(owned.Id, algorithms, request.RotationDays, cancellationToken);
+            }
 
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
+            // With a schedule, the rotation job is due now, and would create the same keys a second time.
+            if (request.RotationDays is null)
+            {
+                await keyring.AddMissingAsync(caller, owned, cancellationToken);
+            }
 
-        var old = await settings.FindAsync(owned.Name, cancellationToken);
-        var algorithms = request.Algorithms is { } named
-            ? DkimKeyring.Algorithms.Intersect(named.Select(AlgorithmOf).OfType<string>()).ToArray() : null;
-        using (caller.Audit("dkim.settings", owned).Set("algorithms", old.DkimAlgorithms, algorithms)
-            .Set("rotationDays", old.DkimRotationDays, request.RotationDays))
-        {
-            await settings.SetDkimAsync(owned.Id, algorithms, request.RotationDays, cancellationToken);
-        }
-
-        // With a schedule, the rotation job is due now, and would create the same keys a second time.
-        if (request.RotationDays is null)
-        {
-            await keyring.AddMissingAsync(caller, owned, cancellationToken);
-        }
-
-        _ = await keyring.ActivatePublishedAsync(caller, owned, null, cancellationToken);
-        return new DkimSettings(algorithms, request.RotationDays);
-    }
+            _ = await keyring.ActivatePublishedAsync(caller, owned, null, cancellationToken);
+            return new DkimSettings(algorithms, request.RotationDays);
+        });
 
     /// <summary>The key signs at once if DNS already shows it. Importing the same key again changes nothing.</summary>
-    public async Task<Outcome<ImportedDkimKey>> ImportAsync(
-        Caller caller, string domain, string selector, DkimKeyImport request, CancellationToken cancellationToken)
-    {
-        if ((caller.Require(Permission.ChangeTenant) ?? CheckSelector(selector, domain)) is { } refusal)
+    public Task<Outcome<ImportedDkimKey>> ImportAsync(
+        Caller caller, string domain, string selector, DkimKeyImport request, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, domain, cancellationToken)
+        .Validate(() => CheckSelector(selector, domain)).RunAsync<ImportedDkimKey>(async owned =>
         {
-            return refusal;
-        }
+            var (parsed, problem) = await Task.Run(
+                () => (DkimKeyText.Parse(request.PrivateKey, out var why), why), cancellationToken);
+            if (parsed is null)
+            {
+                return Refusal.Invalid("The private key", problem);
+            }
 
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
+            var key = new SigningKey(
+                DomainName.ToAscii(owned.Name), selector.ToLowerInvariant(), parsed.Algorithm, parsed.PrivateKey,
+                time.GetUtcNow(), IsActive: false);
+            if (await AddAsync(caller, owned, key, cancellationToken) is { } conflict)
+            {
+                return conflict;
+            }
 
-        var (parsed, problem) = await Task.Run(
-            () => (DkimKeyText.Parse(request.PrivateKey, out var why), why), cancellationToken);
-        if (parsed is null)
-        {
-            return Refusal.Invalid("The private key", problem);
-        }
-
-        var key = new SigningKey(
-            DomainName.ToAscii(owned.Name), selector.ToLowerInvariant(), parsed.Algorithm, parsed.PrivateKey,
-            time.GetUtcNow(), IsActive: false);
-        if (await AddAsync(caller, owned, key, cancellationToken) is { } conflict)
-        {
-            return conflict;
-        }
-
-        var record = await records.CheckKeyAsync(key, cancellationToken);
-        _ = await keyring.ActivatePublishedAsync(caller, owned, [record], cancellationToken);
-        return (await keyring.ViewAsync(owned, cancellationToken)).Keys
-            .FirstOrDefault(view => view.Selector == key.Selector) is { } imported
-            ? new ImportedDkimKey(imported, Explain(imported, record)) : Refusal.NotFound("key", selector);
-    }
+            var record = await records.CheckKeyAsync(key, cancellationToken);
+            _ = await keyring.ActivatePublishedAsync(caller, owned, [record], cancellationToken);
+            return (await keyring.ViewAsync(owned, cancellationToken)).Keys
+                .FirstOrDefault(view => view.Selector == key.Selector) is { } imported
+                ? new ImportedDkimKey(imported, Explain(imported, record)) : Refusal.NotFound("key", selector);
+        });
 
     private static string Explain(SigningKeyView key, PublishedRecord record) => key.State switch
     {

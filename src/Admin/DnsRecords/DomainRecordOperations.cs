@@ -20,73 +20,55 @@ internal sealed class DomainRecordOperations(
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
     /// activates every key whose record is published, if the caller may change the domain.
     /// </summary>
-    public async Task<Outcome<DomainRecordsView>> CheckAsync(
-        Caller caller, string domain, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadTenant) is { } denied)
-        {
-            return denied;
-        }
-
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var mayChange = caller.May(Permission.ChangeTenant);
-        if (mayChange)
-        {
-            await keyring.AddMissingAsync(caller, owned, cancellationToken);
-        }
-
-        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
-        var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.GetAsync(owned.Tenant));
-        var found = await records.CheckAsync(
-            domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
-            chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
-        if (mayChange)
-        {
-            _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
-        }
-
-        return new DomainRecordsView(
-        [
-            .. found.Select(static record => new DomainRecordView(
-                record.Name, record.Type, record.Wanted, record.Found,
-                record.State.ToString().ToLowerInvariant(), record.Why)),
-        ])
-        {
-            Certificates = await certificates.RecheckAsync(owned, cancellationToken),
-        };
-    }
-
-    public async Task<Outcome<SigningKeysView>> ListKeysAsync(
+    public Task<Outcome<DomainRecordsView>> CheckAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned
-            ? Refusal.NotFound("domain", domain)
-        : await keyring.ViewAsync(owned, cancellationToken);
-
-    public async Task<Outcome<SigningKeysView>> AddKeysAsync(
-        Caller caller, string domain, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken)
+        .RunAsync<DomainRecordsView>(async owned =>
         {
-            return denied;
-        }
+            var mayChange = caller.May(Permission.ChangeTenant);
+            if (mayChange)
+            {
+                await keyring.AddMissingAsync(caller, owned, cancellationToken);
+            }
 
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
+            var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+            var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.GetAsync(owned.Tenant));
+            var found = await records.CheckAsync(
+                domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
+                chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
+            if (mayChange)
+            {
+                _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
+            }
+
+            return new DomainRecordsView(
+            [
+                .. found.Select(static record => new DomainRecordView(
+                    record.Name, record.Type, record.Wanted, record.Found,
+                    record.State.ToString().ToLowerInvariant(), record.Why)),
+            ])
+            {
+                Certificates = await certificates.RecheckAsync(owned, cancellationToken),
+            };
+        });
+
+    public Task<Outcome<SigningKeysView>> ListKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).RunAsync<SigningKeysView>(async owned =>
+            await keyring.ViewAsync(owned, cancellationToken));
+
+    public Task<Outcome<SigningKeysView>> AddKeysAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, domain, cancellationToken)
+        .RunAsync<SigningKeysView>(async owned =>
         {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var name = DomainName.ToAscii(domain);
-        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
-        var change = await keyring.AddAsync(
-            caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
-        return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
-            ? refusal : await keyring.ViewAsync(owned, cancellationToken);
-    }
+            var name = DomainName.ToAscii(domain);
+            var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+            var change = await keyring.AddAsync(
+                caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
+            return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
+                ? refusal : await keyring.ViewAsync(owned, cancellationToken);
+        });
 
     public async Task<Refusal?> RemoveKeyAsync(
         Caller caller, string domain, string selector, CancellationToken cancellationToken)

@@ -36,25 +36,17 @@ internal sealed class ExportOperations(
         return await StartAsync(caller, plan, audit, cancellationToken);
     }
 
-    public async Task<Outcome<MailExport>> OfTenantAsync(
-        Caller caller, string name, ExportRequest request, CancellationToken cancellationToken)
-    {
-        if ((caller.Require(Permission.ChangeTenant) ?? Check(caller, request)) is { } refusal)
+    public Task<Outcome<MailExport>> OfTenantAsync(
+        Caller caller, string name, ExportRequest request, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).Validate(() => Check(caller, request))
+        .RunAsync<MailExport>(async tenant =>
         {
-            return refusal;
-        }
-
-        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
-        {
-            return Refusal.NotFound("tenant", name);
-        }
-
-        var plan = new ExportPlan(
-            tenant.Name, await exports.ListDomainsAsync(tenant.Id, cancellationToken), null, FormatOf(request),
-            request.Passwords == true, await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken));
-        using var audit = caller.Audit("tenant.export", tenant.Id, tenant.Name);
-        return await StartAsync(caller, plan, audit, cancellationToken);
-    }
+            var plan = new ExportPlan(
+                tenant.Name, await exports.ListDomainsAsync(tenant.Id, cancellationToken), null, FormatOf(request),
+                request.Passwords == true, await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken));
+            using var audit = caller.Audit("tenant.export", tenant.Id, tenant.Name);
+            return await StartAsync(caller, plan, audit, cancellationToken);
+        });
 
     private static string FormatOf(ExportRequest request) =>
         request.Format?.ToLowerInvariant() ?? ExportSummary.Maildir;

@@ -22,76 +22,51 @@ internal sealed class ForwardingOperations(
         await directory.FindAliasAsync(account.LocalPart, account.DomainName, cancellationToken) is { } alias
         && alias.Domain == account.Domain ? alias : null;
 
-    public async Task<Outcome<ForwardingView>> FindAsync(
-        Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadMailbox) is { } denied)
+    public Task<Outcome<ForwardingView>> FindAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        .RunAsync<ForwardingView>(async account =>
         {
-            return denied;
-        }
+            var alias = await FindAliasAsync(account, directory, cancellationToken);
+            return alias is null ? new ForwardingView([], true) : View(account, alias.Targets);
+        });
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+    public Task<Outcome<ForwardingView>> SetAsync(
+        Caller caller, string address, NewForwarding wanted, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken)
+        .RunAsync<ForwardingView>(async account =>
         {
-            return Refusal.NotFound("user", address);
-        }
+            if (Check(account, wanted) is { } invalid)
+            {
+                return invalid;
+            }
 
-        var alias = await FindAliasAsync(account, directory, cancellationToken);
-        return alias is null ? new ForwardingView([], true) : View(account, alias.Targets);
-    }
+            var keepsCopy = wanted.KeepsCopy || wanted.Targets.Any(target => IsOwn(account, target));
+            ImmutableArray<string> targets =
+            [
+                .. keepsCopy ? (string[])[account.Address] : [],
+                .. wanted.Targets.Where(target => !IsOwn(account, target)).Distinct(StringComparer.OrdinalIgnoreCase),
+            ];
+            if (await StoreAsync(caller, account, targets, wanted.Replaces, cancellationToken) is { } conflict)
+            {
+                return conflict;
+            }
 
-    public async Task<Outcome<ForwardingView>> SetAsync(
-        Caller caller, string address, NewForwarding wanted, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeMailbox) is { } denied)
+            var view = View(account, targets);
+            return view with { Warnings = await aliasTargets.WarningsAsync(caller, view.Targets, cancellationToken) };
+        });
+
+    public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken).RunAsync(async account =>
         {
-            return denied;
-        }
+            if (await FindAliasAsync(account, directory, cancellationToken) is { } alias)
+            {
+                using var audit = caller.Audit("forwarding.remove", account).Set("targets", alias.Targets, null);
+                _ = await directory.RemoveAliasAsync(account.LocalPart, account.DomainName, cancellationToken);
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        if (Check(account, wanted) is { } invalid)
-        {
-            return invalid;
-        }
-
-        var keepsCopy = wanted.KeepsCopy || wanted.Targets.Any(target => IsOwn(account, target));
-        ImmutableArray<string> targets =
-        [
-            .. keepsCopy ? (string[])[account.Address] : [],
-            .. wanted.Targets.Where(target => !IsOwn(account, target)).Distinct(StringComparer.OrdinalIgnoreCase),
-        ];
-        if (await StoreAsync(caller, account, targets, wanted.Replaces, cancellationToken) is { } conflict)
-        {
-            return conflict;
-        }
-
-        var view = View(account, targets);
-        return view with { Warnings = await aliasTargets.WarningsAsync(caller, view.Targets, cancellationToken) };
-    }
-
-    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeMailbox) is { } denied)
-        {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        if (await FindAliasAsync(account, directory, cancellationToken) is { } alias)
-        {
-            using var audit = caller.Audit("forwarding.remove", account).Set("targets", alias.Targets, null);
-            _ = await directory.RemoveAliasAsync(account.LocalPart, account.DomainName, cancellationToken);
-        }
-
-        return null;
-    }
+            return null;
+        });
 
     private static Refusal? Check(AccountRecord account, NewForwarding wanted) =>
         wanted.Targets.Count > AliasTargets.CountMax || wanted.Targets.All(target => IsOwn(account, target))

@@ -8,6 +8,23 @@ namespace MailCluster.Admin.Operations;
 /// </summary>
 internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore tenants)
 {
+    public GuardedLookup<TenantState> Tenant(
+        Caller caller, Permission permission, string name, CancellationToken cancellationToken) =>
+        new(caller.Require(permission), "tenant", name, () => FindTenantAsync(caller, name, cancellationToken));
+
+    public GuardedLookup<DomainRecord> Domain(
+        Caller caller, Permission permission, string name, CancellationToken cancellationToken) =>
+        new(caller.Require(permission), "domain", name, () => FindDomainAsync(caller, name, cancellationToken));
+
+    public GuardedLookup<AccountRecord> User(
+        Caller caller, Permission permission, string address, CancellationToken cancellationToken) =>
+        new(caller.Require(permission), "user", address, () => FindUserAsync(caller, address, cancellationToken));
+
+    /// <summary>Like <see cref="User"/>, but a refusal calls the object a mailbox.</summary>
+    public GuardedLookup<AccountRecord> Mailbox(
+        Caller caller, Permission permission, string address, CancellationToken cancellationToken) =>
+        new(caller.Require(permission), "mailbox", address, () => FindUserAsync(caller, address, cancellationToken));
+
     public async ValueTask<TenantState?> FindTenantAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
         !name.Contains('\0') && await tenants.FindAsync(name, cancellationToken) is { } found

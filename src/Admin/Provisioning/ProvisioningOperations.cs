@@ -95,12 +95,10 @@ internal sealed class ProvisioningOperations(
     }
 
     /// <summary>Returns the user's own state. <see cref="UserView.Suspended"/> includes that of the tenant.</summary>
-    public async Task<Outcome<Suspension>> FindSuspensionAsync(
+    public Task<Outcome<Suspension>> FindSuspensionAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-            ? new Suspension(await IsSuspendedAsync(user, cancellationToken))
-            : Refusal.NotFound("user", address);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<Suspension>(async user =>
+            new Suspension(await IsSuspendedAsync(user, cancellationToken)));
 
     public async Task<Outcome<Provisioned<AliasView>>> PutAliasAsync(
         Caller caller, string address, AliasDefinition wanted, CancellationToken cancellationToken)
@@ -160,12 +158,10 @@ internal sealed class ProvisioningOperations(
                 : found;
     }
 
-    public async Task<Outcome<SecondFactorPolicy>> FindSecondFactorPolicyAsync(
+    public Task<Outcome<SecondFactorPolicy>> FindSecondFactorPolicyAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant
-            ? new SecondFactorPolicy(tenant.RequiresSecondFactor)
-            : Refusal.NotFound("tenant", name);
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).SelectAsync(tenant =>
+            new SecondFactorPolicy(tenant.RequiresSecondFactor));
 
     /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
     public async Task<Outcome<QuotaView>> PutQuotaAsync(

@@ -26,12 +26,10 @@ internal sealed class QuarantineOperations(
     private static readonly TimeSpan s_keepForMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_keepForMax = TimeSpan.FromDays(90);
 
-    public async Task<Outcome<QuarantineSettings>> GetSettingsAsync(
+    public Task<Outcome<QuarantineSettings>> GetSettingsAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant
-            ? Refusal.NotFound("tenant", name)
-        : View(await store.FindKeepForAsync(tenant.Id, cancellationToken));
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken)
+        .RunAsync<QuarantineSettings>(async tenant => View(await store.FindKeepForAsync(tenant.Id, cancellationToken)));
 
     public async Task<Outcome<QuarantineSettings>> SetSettingsAsync(
         Caller caller, string name, QuarantineSettings settings, CancellationToken cancellationToken)

@@ -18,106 +18,77 @@ internal sealed class RelayOperations(
 {
     private const int HostsMax = 5;
 
-    public async Task<Outcome<RelayView>> GetAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain
-            ? Refusal.NotFound("domain", name)
-        : await ViewAsync(domain, cancellationToken);
+    public Task<Outcome<RelayView>> GetAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<RelayView>(async domain =>
+            await ViewAsync(domain, cancellationToken));
 
-    public async Task<Outcome<RelayView>> SetAsync(
-        Caller caller, string name, RelayRequest request, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Outcome<RelayView>> SetAsync(
+        Caller caller, string name, RelayRequest request, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync<RelayView>(async domain =>
         {
-            return denied;
-        }
+            var read = await ReadAsync(request, caller.IsHost, cancellationToken);
+            if (read.IsRefused)
+            {
+                return read.Refusal;
+            }
 
-        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
-        {
-            return Refusal.NotFound("domain", name);
-        }
+            var (old, target) = (TargetOf(domain), read.Value);
+            using (caller.Audit("domain.relay", domain).Set("hosts", HostsText(old), HostsText(target))
+                .Set("tls", old is null ? null : NameOf(old.Tls), NameOf(target.Tls)))
+            {
+                await settings.SetRelayAsync(domain, target.Stored, cancellationToken);
+            }
 
-        var read = await ReadAsync(request, caller.IsHost, cancellationToken);
-        if (read.IsRefused)
-        {
-            return read.Refusal;
-        }
-
-        var (old, target) = (TargetOf(domain), read.Value);
-        using (caller.Audit("domain.relay", domain).Set("hosts", HostsText(old), HostsText(target))
-            .Set("tls", old is null ? null : NameOf(old.Tls), NameOf(target.Tls)))
-        {
-            await settings.SetRelayAsync(domain, target.Stored, cancellationToken);
-        }
-
-        // Mail that the old hosts did not take need not wait for the end of its backoff.
-        outbound.Retry(QueueOf(domain));
-        return await ViewAsync(domain with { Relay = target.Stored }, cancellationToken);
-    }
+            // Mail that the old hosts did not take need not wait for the end of its backoff.
+            outbound.Retry(QueueOf(domain));
+            return await ViewAsync(domain with { Relay = target.Stored }, cancellationToken);
+        });
 
     /// <param name="isForced">Removes the hosts even if mail is waiting for them.</param>
-    public async Task<Refusal?> RemoveAsync(
-        Caller caller, string name, bool isForced, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Refusal?> RemoveAsync(
+        Caller caller, string name, bool isForced, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async domain =>
         {
-            return denied;
-        }
+            if (!isForced && domain.Relay is not null
+                && await settings.CountRelayedAsync(domain, cancellationToken) is > 0 and var queued)
+            {
+                return Refusal.Conflict(
+                    "Mail is waiting for the relay host",
+                    Invariant($"Queued messages for the relay host of {domain.Name}: {queued}. Without it they would ")
+                    + "follow the domain's MX records, and bounce if those name this server. Wait until they are "
+                    + "delivered, name another host, or force the removal.");
+            }
 
-        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
-        {
-            return Refusal.NotFound("domain", name);
-        }
-
-        if (!isForced && domain.Relay is not null
-            && await settings.CountRelayedAsync(domain, cancellationToken) is > 0 and var queued)
-        {
-            return Refusal.Conflict(
-                "Mail is waiting for the relay host",
-                Invariant($"Queued messages for the relay host of {domain.Name}: {queued}. Without it they would ")
-                + "follow the domain's MX records, and bounce if those name this server. Wait until they are "
-                + "delivered, name another host, or force the removal.");
-        }
-
-        using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null);
-        await settings.SetRelayAsync(domain, null, cancellationToken);
-        return null;
-    }
+            using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null);
+            await settings.SetRelayAsync(domain, null, cancellationToken);
+            return null;
+        });
 
     /// <summary>Asks the relay hosts about a recipient, without the cache.</summary>
-    public async Task<Outcome<RelayTestView>> TestAsync(
-        Caller caller, string name, RelayTestRequest request, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Outcome<RelayTestView>> TestAsync(
+        Caller caller, string name, RelayTestRequest request, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync<RelayTestView>(async domain =>
         {
-            return denied;
-        }
+            var queue = QueueOf(domain);
+            var parts = (request.Recipient?.Trim() ?? "postmaster").Split('@', 2);
+            if ((parts is [_, var other] && DomainName.ToAscii(other) != queue.Domain
+                ? $"Use an address in {domain.Name}." : MailAddressText.LocalPartFault(parts[0])) is { } fault)
+            {
+                return Refusal.Invalid("The recipient", fault);
+            }
 
-        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
-        {
-            return Refusal.NotFound("domain", name);
-        }
+            if (domain.Relay is null)
+            {
+                return Refusal.Conflict("The domain has no relay host", $"Set a relay host for {domain.Name} first.");
+            }
 
-        var queue = QueueOf(domain);
-        var parts = (request.Recipient?.Trim() ?? "postmaster").Split('@', 2);
-        if ((parts is [_, var other] && DomainName.ToAscii(other) != queue.Domain
-            ? $"Use an address in {domain.Name}." : MailAddressText.LocalPartFault(parts[0])) is { } fault)
-        {
-            return Refusal.Invalid("The recipient", fault);
-        }
-
-        if (domain.Relay is null)
-        {
-            return Refusal.Conflict("The domain has no relay host", $"Set a relay host for {domain.Name} first.");
-        }
-
-        var address = $"{parts[0]}@{queue.Domain}";
-        var answer = await probe.AskAsync(queue, address);
-        var acceptsAll = answer.State == ProbeResult.Exists
-            && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).State
-                == ProbeResult.Exists;
-        return new RelayTestView(address, answer.State.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
-    }
+            var address = $"{parts[0]}@{queue.Domain}";
+            var answer = await probe.AskAsync(queue, address);
+            var acceptsAll = answer.State == ProbeResult.Exists
+                && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).State
+                    == ProbeResult.Exists;
+            return new RelayTestView(address, answer.State.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
+        });
 
     private static QueueKey QueueOf(DomainRecord domain) => new(DomainName.ToAscii(domain.Name), domain.Tenant);
 

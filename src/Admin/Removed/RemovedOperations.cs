@@ -46,54 +46,39 @@ internal sealed class RemovedOperations(
             row => row.Number.Value.ToString(CultureInfo.InvariantCulture));
     }
 
-    public async Task<Outcome<RestoredView>> RestoreMessagesAsync(
-        Caller caller, string address, WantedMessages wanted, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Outcome<RestoredView>> RestoreMessagesAsync(
+        Caller caller, string address, WantedMessages wanted, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken)
+        .RunAsync<RestoredView>(async account =>
         {
-            return denied;
-        }
+            HashSet<string>? ids = wanted.Messages is null
+                ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
+            var since = wanted.Since ?? DateTimeOffset.MinValue;
+            bool IsWanted(RemovedMessage row) => row.Removed >= since && ids?.Contains(Text(row.Body)) != false;
+            if (!caller.IsHost && await room.CheckMessagesAsync(account, IsWanted, cancellationToken) is { } full)
+            {
+                return full;
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+            // The mailbox's owner commits the messages in several batches, so the entry is committed first.
+            using var audit = caller.Audit("mailbox.restore", account).Set("since", null, wanted.Since)
+                .Set("messages", null, wanted.Messages);
+            await auditLog.RecordAsync(audit, cancellationToken);
+            var restored = await restorer.RestoreAsync(account.Id.Mailbox, IsWanted, cancellationToken);
+            return restored == 0 && ids is not null
+                ? Refusal.NotFound("removed message", string.Join(", ", ids))
+                : new RestoredView(restored);
+        });
+
+    public Task<Outcome<Page<RemovedUserView>>> ListUsersAsync(
+        Caller caller, string domain, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken)
+        .RunAsync<Page<RemovedUserView>>(async found =>
         {
-            return Refusal.NotFound("mailbox", address);
-        }
-
-        HashSet<string>? ids = wanted.Messages is null ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
-        var since = wanted.Since ?? DateTimeOffset.MinValue;
-        bool IsWanted(RemovedMessage row) => row.Removed >= since && ids?.Contains(Text(row.Body)) != false;
-        if (!caller.IsHost && await room.CheckMessagesAsync(account, IsWanted, cancellationToken) is { } full)
-        {
-            return full;
-        }
-
-        // The mailbox's owner commits the messages in several batches, so the entry is committed first.
-        using var audit = caller.Audit("mailbox.restore", account).Set("since", null, wanted.Since)
-            .Set("messages", null, wanted.Messages);
-        await auditLog.RecordAsync(audit, cancellationToken);
-        var restored = await restorer.RestoreAsync(account.Id.Mailbox, IsWanted, cancellationToken);
-        return restored == 0 && ids is not null
-            ? Refusal.NotFound("removed message", string.Join(", ", ids))
-            : new RestoredView(restored);
-    }
-
-    public async Task<Outcome<Page<RemovedUserView>>> ListUsersAsync(
-        Caller caller, string domain, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadTenant) is { } denied)
-        {
-            return denied;
-        }
-
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var rows = await removed.ListAccountsAsync(found.Name, PageRequest.RowsMax, cancellationToken);
-        return new Page<RemovedUserView>(
-            [.. rows.Select(row => new RemovedUserView(row.Address, row.Removed, row.Id.Value))], null);
-    }
+            var rows = await removed.ListAccountsAsync(found.Name, PageRequest.RowsMax, cancellationToken);
+            return new Page<RemovedUserView>(
+                [.. rows.Select(row => new RemovedUserView(row.Address, row.Removed, row.Id.Value))], null);
+        });
 
     public async Task<Refusal?> RestoreUserAsync(Caller caller, string address, CancellationToken cancellationToken)
     {

@@ -95,32 +95,25 @@ internal sealed class RenameOperations(
             ]);
     }
 
-    public async Task<Outcome<RenameView>> RenameTenantAsync(
-        Caller caller, string name, NewTenantName wanted, CancellationToken cancellationToken)
-    {
-        if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(wanted.Name)) is { } refusal)
+    public Task<Outcome<RenameView>> RenameTenantAsync(
+        Caller caller, string name, NewTenantName wanted, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeHost, name, cancellationToken)
+        .Validate(() => TenantOperations.CheckName(wanted.Name)).RunAsync<RenameView>(async tenant =>
         {
-            return refusal;
-        }
+            using var audit =
+                caller.Audit("tenant.rename", tenant.Id, tenant.Name).Set("name", tenant.Name, wanted.Name);
+            var change = await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken);
+            if (change != DirectoryChange.Done)
+            {
+                return Refusal.From(change, "tenant", change == DirectoryChange.NotFound ? name : wanted.Name)!;
+            }
 
-        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
-        {
-            return Refusal.NotFound("tenant", name);
-        }
-
-        using var audit = caller.Audit("tenant.rename", tenant.Id, tenant.Name).Set("name", tenant.Name, wanted.Name);
-        var change = await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken);
-        if (change != DirectoryChange.Done)
-        {
-            return Refusal.From(change, "tenant", change == DirectoryChange.NotFound ? name : wanted.Name)!;
-        }
-
-        return new RenameView(
-            wanted.Name, 0, 0,
-            routed.Names.Contains(tenant.Name, StringComparer.OrdinalIgnoreCase)
-                ? [$"Outbound.Routes refers to \"{tenant.Name}\". Correct it, or the nodes will not start again."]
-                : []);
-    }
+            return new RenameView(
+                wanted.Name, 0, 0,
+                routed.Names.Contains(tenant.Name, StringComparer.OrdinalIgnoreCase)
+                    ? [$"Outbound.Routes refers to \"{tenant.Name}\". Correct it, or the nodes will not start again."]
+                    : []);
+        });
 
     public async Task<Outcome<RenameView>> MoveDomainAsync(
         Caller caller, string name, NewOwner wanted, CancellationToken cancellationToken)

@@ -12,13 +12,12 @@ internal sealed class SecondFactorOperations(
     private static readonly Refusal s_notOwn =
         Refusal.Forbidden("You cannot reset your own second factor. Remove single factors in the console instead.");
 
-    public async Task<Outcome<SecondFactorsView>> FindAsync(
+    public Task<Outcome<SecondFactorsView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
-            ? Refusal.NotFound("user", address)
-        : SecondFactorsView.Of(
-            await store.ListAsync(user.Id.Value, cancellationToken), user.TenantRequiresSecondFactor);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        .RunAsync<SecondFactorsView>(async user =>
+            SecondFactorsView.Of(
+                await store.ListAsync(user.Id.Value, cancellationToken), user.TenantRequiresSecondFactor));
 
     public async Task<Refusal?> ResetUserAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
@@ -49,24 +48,16 @@ internal sealed class SecondFactorOperations(
     }
 
     /// <summary>A tenant cannot lift a requirement that the host has set.</summary>
-    public async Task<Refusal?> RequireAsync(
-        Caller caller, string name, bool isRequired, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Refusal?> RequireAsync(
+        Caller caller, string name, bool isRequired, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
-        {
-            return Refusal.NotFound("tenant", name);
-        }
-
-        using var audit = caller.Audit("second-factor.require", tenant.Id, tenant.Name)
-            .Set("required", tenant.RequiresSecondFactor, isRequired);
-        return await store.RequireAsync(tenant.Id, isRequired, caller.IsHost, cancellationToken) == DirectoryChange.Done
-            || isRequired ? null : Refusal.Forbidden("The host requires a second factor for this tenant.");
-    }
+            using var audit = caller.Audit("second-factor.require", tenant.Id, tenant.Name)
+                .Set("required", tenant.RequiresSecondFactor, isRequired);
+            return await store.RequireAsync(tenant.Id, isRequired, caller.IsHost,
+                cancellationToken) == DirectoryChange.Done
+                || isRequired ? null : Refusal.Forbidden("The host requires a second factor for this tenant.");
+        });
 
     private Task<DirectoryChange> ResetAsync(long owner, AuditScope audit, CancellationToken cancellationToken) =>
         store.ChangeAsync(

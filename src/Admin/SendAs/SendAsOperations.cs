@@ -11,98 +11,71 @@ namespace MailCluster.Admin.SendAs;
 /// <summary>Manages the grants that let a user send as addresses that do not lead to the user's mailbox.</summary>
 internal sealed class SendAsOperations(CallerDirectory lookup, IDirectoryStore directory, SendingStore store)
 {
-    public async Task<Outcome<Page<SendAsView>>> ListAsync(
-        Caller caller, string address, PageRequest page, CancellationToken cancellationToken)
-    {
-        if ((caller.Require(Permission.ReadMailbox) ?? page.Fault) is { } refusal)
+    public Task<Outcome<Page<SendAsView>>> ListAsync(
+        Caller caller, string address, PageRequest page, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).Validate(() => page.Fault)
+        .RunAsync<Page<SendAsView>>(async user =>
         {
-            return refusal;
-        }
+            var rows = ImmutableArray.CreateBuilder<SendAsView>();
+            foreach (var grant in (await store.ListGrantsAsync(user.Id, cancellationToken))
+                .Where(grant => string.CompareOrdinal(grant.Address, page.After) > 0)
+                .OrderBy(static grant => grant.Address, StringComparer.Ordinal).Take(page.RowsToRead))
+            {
+                rows.Add(await ViewAsync(user, grant, cancellationToken));
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
+            return page.Of(rows.ToImmutable(), static row => row, static row => row.Address);
+        });
 
-        var rows = ImmutableArray.CreateBuilder<SendAsView>();
-        foreach (var grant in (await store.ListGrantsAsync(user.Id, cancellationToken))
-            .Where(grant => string.CompareOrdinal(grant.Address, page.After) > 0)
-            .OrderBy(static grant => grant.Address, StringComparer.Ordinal).Take(page.RowsToRead))
-        {
-            rows.Add(await ViewAsync(user, grant, cancellationToken));
-        }
-
-        return page.Of(rows.ToImmutable(), static row => row, static row => row.Address);
-    }
-
-    public async Task<Outcome<SendAsView>> FindAsync(
+    public Task<Outcome<SendAsView>> FindAsync(
         Caller caller, string address, string sender, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
-            ? Refusal.NotFound("user", address)
-        : await FindGrantAsync(user, sender, cancellationToken) is not { } grant ? Refusal.NotFound("grant", sender)
-        : await ViewAsync(user, grant, cancellationToken);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<SendAsView>(async user =>
+            await FindGrantAsync(user, sender, cancellationToken) is not { } grant ? Refusal.NotFound("grant", sender)
+            : await ViewAsync(user, grant, cancellationToken));
 
     /// <summary>
     /// The address must be in a domain of the user's tenant. The host may also grant one whose domain is not hosted.
     /// </summary>
-    public async Task<Refusal?> AddAsync(
-        Caller caller, string address, string sender, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Refusal?> AddAsync(
+        Caller caller, string address, string sender, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async user =>
         {
-            return denied;
-        }
+            if (!MailAddressText.TrySplitNew(sender.Trim(), mayBeCatchAll: true, out _, out var name, out var fault))
+            {
+                return Refusal.Invalid("The sender address", $"Use an address or *@domain: {fault}.");
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+            var domain = await directory.FindDomainAsync(name, cancellationToken);
+            if (domain is null ? !caller.IsHost : domain.Tenant != user.Tenant)
+            {
+                return Refusal.Invalid("The sender address", $"{name} is not a domain of the user's tenant.");
+            }
+
+            var grant = new SendAsGrant(DomainName.FoldAddress(sender.Trim()), IsExternal: domain is null);
+            if (grant == await FindGrantAsync(user, sender, cancellationToken))
+            {
+                return null;
+            }
+
+            using var audit = caller.Audit("send-as.add", user).Set("address", null, grant.Address);
+            return Refusal.From(
+                await store.AddGrantAsync(user.Id, grant, cancellationToken), "user", address,
+                $"A user can have {SendingStore.GrantsPerUserMax} grants. Use *@domain for a whole domain.");
+        });
+
+    public Task<Refusal?> RemoveAsync(
+        Caller caller, string address, string sender, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async user =>
         {
-            return Refusal.NotFound("user", address);
-        }
+            if (await FindGrantAsync(user, sender, cancellationToken) is not { } grant)
+            {
+                return Refusal.NotFound("grant", sender);
+            }
 
-        if (!MailAddressText.TrySplitNew(sender.Trim(), mayBeCatchAll: true, out _, out var name, out var fault))
-        {
-            return Refusal.Invalid("The sender address", $"Use an address or *@domain: {fault}.");
-        }
-
-        var domain = await directory.FindDomainAsync(name, cancellationToken);
-        if (domain is null ? !caller.IsHost : domain.Tenant != user.Tenant)
-        {
-            return Refusal.Invalid("The sender address", $"{name} is not a domain of the user's tenant.");
-        }
-
-        var grant = new SendAsGrant(DomainName.FoldAddress(sender.Trim()), IsExternal: domain is null);
-        if (grant == await FindGrantAsync(user, sender, cancellationToken))
-        {
-            return null;
-        }
-
-        using var audit = caller.Audit("send-as.add", user).Set("address", null, grant.Address);
-        return Refusal.From(
-            await store.AddGrantAsync(user.Id, grant, cancellationToken), "user", address,
-            $"A user can have {SendingStore.GrantsPerUserMax} grants. Use *@domain for a whole domain.");
-    }
-
-    public async Task<Refusal?> RemoveAsync(
-        Caller caller, string address, string sender, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
-        {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        if (await FindGrantAsync(user, sender, cancellationToken) is not { } grant)
-        {
-            return Refusal.NotFound("grant", sender);
-        }
-
-        using var audit = caller.Audit("send-as.remove", user).Set("address", grant.Address, null);
-        return Refusal.From(await store.RemoveGrantAsync(user.Id, grant.Address, cancellationToken), "grant", sender);
-    }
+            using var audit = caller.Audit("send-as.remove", user).Set("address", grant.Address, null);
+            return Refusal.From(
+                await store.RemoveGrantAsync(user.Id, grant.Address, cancellationToken), "grant", sender);
+        });
 
     private async Task<SendAsGrant?> FindGrantAsync(
         AccountRecord user, string sender, CancellationToken cancellationToken)

@@ -14,53 +14,41 @@ internal sealed class SessionOperations(
     /// <summary>An id is a node's name and a number.</summary>
     private const int IdLengthMax = 300;
 
-    public async Task<Outcome<SessionsView>> ListAsync(
+    public Task<Outcome<SessionsView>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-            ? await AskAsync(user, new(user.Id.Value, null, Ends: false), cancellationToken)
-            : Refusal.NotFound("user", address);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<SessionsView>(async user =>
+            await AskAsync(user, new(user.Id.Value, null, Ends: false), cancellationToken));
 
-    public async Task<Outcome<SessionsView>> FindAsync(
+    public Task<Outcome<SessionsView>> FindAsync(
         Caller caller, string address, string id, CancellationToken cancellationToken) =>
-        (caller.Require(Permission.ReadMailbox) ?? Check(id)) is { } refusal ? refusal
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-            ? await AskAsync(user, new(user.Id.Value, id, Ends: false), cancellationToken)
-            : Refusal.NotFound("user", address);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).Validate(() => Check(id))
+        .RunAsync<SessionsView>(async user =>
+            await AskAsync(user, new(user.Id.Value, id, Ends: false), cancellationToken));
 
     /// <param name="id">Null ends all of the user's sessions, and logs the user out of the console.</param>
     /// <returns>The sessions that were ended. A session that has already ended is not an error.</returns>
-    public async Task<Outcome<SessionsView>> EndAsync(
-        Caller caller, string address, string? id, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ResetPassword) is { } denied)
+    public Task<Outcome<SessionsView>> EndAsync(
+        Caller caller, string address, string? id, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ResetPassword, address, cancellationToken).RunAsync<SessionsView>(async user =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        if (id is not null && Check(id) is { } invalid)
-        {
-            return invalid;
-        }
-
-        // The entry comes first, so that no session is ended without one. Users keep their own console login.
-        using (var audit = caller.Audit("user.end-sessions", user).Set("sessions", id ?? "all", null))
-        {
-            if (id is null && caller.Account != user.Id)
+            if (id is not null && Check(id) is { } invalid)
             {
-                await WebSessionStore.RemoveAllAsync(engine, user.Id.Value, cancellationToken);
+                return invalid;
             }
 
-            await auditLog.RecordAsync(audit, cancellationToken);
-        }
+            // The entry comes first, so that no session is ended without one. Users keep their own console login.
+            using (var audit = caller.Audit("user.end-sessions", user).Set("sessions", id ?? "all", null))
+            {
+                if (id is null && caller.Account != user.Id)
+                {
+                    await WebSessionStore.RemoveAllAsync(engine, user.Id.Value, cancellationToken);
+                }
 
-        return await AskAsync(user, new(user.Id.Value, id, Ends: true), cancellationToken);
-    }
+                await auditLog.RecordAsync(audit, cancellationToken);
+            }
+
+            return await AskAsync(user, new(user.Id.Value, id, Ends: true), cancellationToken);
+        });
 
     private static Refusal? Check(string id) => id.Length > IdLengthMax || id.Any(char.IsControl)
         ? Refusal.Invalid("The session id", "Use an id from the list of sessions.")

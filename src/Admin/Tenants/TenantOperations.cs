@@ -33,10 +33,8 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
             ? new Page<TenantView>([View(own)], null) : new Page<TenantView>([], null);
     }
 
-    public async Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } found ? View(found)
-        : Refusal.NotFound("tenant", name);
+    public Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).SelectAsync(found => View(found));
 
     public async Task<Outcome<TenantView>> AddAsync(
         Caller caller, NewTenant tenant, CancellationToken cancellationToken)

@@ -13,36 +13,28 @@ internal sealed class UploadOperations(
     CallerDirectory lookup, MessageUpload upload, IResourceShortage resources, AuditLog auditLog)
 {
     /// <exception cref="InvalidDataException">The content is not multipart.</exception>
-    public async Task<Outcome<UploadAnswer>> UploadAsync(
-        Caller caller, string address, MultipartReader parts, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeHost) is { } denied)
+    public Task<Outcome<UploadAnswer>> UploadAsync(
+        Caller caller, string address, MultipartReader parts, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken)
+        .RunAsync<UploadAnswer>(async account =>
         {
-            return denied;
-        }
+            if (resources.Why is { } shortage)
+            {
+                return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
+            }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("mailbox", address);
-        }
+            using var slot = upload.TryEnter();
+            if (slot is null)
+            {
+                return new Refusal(
+                    RefusalKind.Busy, "Too many uploads", $"{MessageUpload.UploadsMax} are running; try again.");
+            }
 
-        if (resources.Why is { } shortage)
-        {
-            return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
-        }
-
-        using var slot = upload.TryEnter();
-        if (slot is null)
-        {
-            return new Refusal(
-                RefusalKind.Busy, "Too many uploads", $"{MessageUpload.UploadsMax} are running; try again.");
-        }
-
-        // Each message has a commit of its own, so the entry is committed first.
-        using var audit = caller.Audit("mailbox.upload", account);
-        await auditLog.RecordAsync(audit, cancellationToken);
-        return new UploadAnswer(await upload.RunAsync(account.Id.Mailbox, parts, cancellationToken));
-    }
+            // Each message has a commit of its own, so the entry is committed first.
+            using var audit = caller.Audit("mailbox.upload", account);
+            await auditLog.RecordAsync(audit, cancellationToken);
+            return new UploadAnswer(await upload.RunAsync(account.Id.Mailbox, parts, cancellationToken));
+        });
 
     public async Task<Outcome<MessageKeys>> FindKnownAsync(
         Caller caller, string address, MessageKeys asked, CancellationToken cancellationToken)

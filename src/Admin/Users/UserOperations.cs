@@ -12,33 +12,18 @@ internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
     SuspensionStore suspensions, AccountOptions options)
 {
-    public async Task<Outcome<Page<UserView>>> ListAsync(
-        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ReadTenant) is { } denied)
+    public Task<Outcome<Page<UserView>>> ListAsync(
+        Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).Validate(() => page.Fault)
+        .RunAsync<Page<UserView>>(async _ =>
         {
-            return denied;
-        }
+            var rows = await directory.ListAccountsAsync(domain, page.After, page.RowsToRead, cancellationToken);
+            return page.Of(rows, View, row => row.LocalPart);
+        });
 
-        if (page.Fault is { } fault)
-        {
-            return fault;
-        }
-
-        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
-        {
-            return Refusal.NotFound("domain", domain);
-        }
-
-        var rows = await directory.ListAccountsAsync(domain, page.After, page.RowsToRead, cancellationToken);
-        return page.Of(rows, View, row => row.LocalPart);
-    }
-
-    public async Task<Outcome<UserView>> FindAsync(
+    public Task<Outcome<UserView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied
-        : await lookup.FindUserAsync(caller, address, cancellationToken) is { } found ? View(found)
-        : Refusal.NotFound("user", address);
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(found => View(found));
 
     public async Task<Outcome<UserView>> AddAsync(Caller caller, NewUser user, CancellationToken cancellationToken)
     {
@@ -116,25 +101,16 @@ internal sealed class UserOperations(
             + "first, or set the password itself.");
     }
 
-    public async Task<Refusal?> SuspendAsync(
-        Caller caller, string address, bool isSuspended, CancellationToken cancellationToken)
-    {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+    public Task<Refusal?> SuspendAsync(
+        Caller caller, string address, bool isSuspended, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async user =>
         {
-            return denied;
-        }
-
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
-        {
-            return Refusal.NotFound("user", address);
-        }
-
-        using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user);
-        var change = await suspensions.SetAsync(user, isSuspended, caller.IsHost, audit, cancellationToken);
-        return change == DirectoryChange.Conflict
-            ? Refusal.Forbidden($"The host has suspended {user.Address}, so only the host can resume this user.")
-            : Refusal.From(change, "user", address);
-    }
+            using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user);
+            var change = await suspensions.SetAsync(user, isSuspended, caller.IsHost, audit, cancellationToken);
+            return change == DirectoryChange.Conflict
+                ? Refusal.Forbidden($"The host has suspended {user.Address}, so only the host can resume this user.")
+                : Refusal.From(change, "user", address);
+        });
 
     /// <param name="forGood">Also erases users of this name that were removed earlier. Nothing can be restored.</param>
     public async Task<Refusal?> RemoveAsync(

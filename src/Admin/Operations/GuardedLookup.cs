@@ -1,0 +1,25 @@
+namespace MailCluster.Admin.Operations;
+
+/// <summary>
+/// Runs an operation on one tenant, domain or user. It refuses a missing permission first, then an invalid request, and
+/// then a missing object. A caller without the permission therefore cannot learn whether the object exists.
+/// </summary>
+/// <param name="refusal">The result of the checks so far.</param>
+/// <param name="kind">The word for the object in "There is no user ann@example.test."</param>
+internal sealed class GuardedLookup<T>(Refusal? refusal, string kind, string name, Func<ValueTask<T?>> find)
+    where T : class
+{
+    /// <summary>Adds a check of the request, which runs before the lookup.</summary>
+    public GuardedLookup<T> Validate(Func<Refusal?> check) => new(refusal ?? check(), kind, name, find);
+
+    public async Task<Outcome<TResult>> RunAsync<TResult>(Func<T, Task<Outcome<TResult>>> operation)
+        where TResult : class =>
+        refusal ?? (await find() is { } found ? await operation(found) : Refusal.NotFound(kind, name));
+
+    public async Task<Refusal?> RunAsync(Func<T, Task<Refusal?>> operation) =>
+        refusal ?? (await find() is { } found ? await operation(found) : Refusal.NotFound(kind, name));
+
+    /// <summary>Runs an operation that needs nothing but the object.</summary>
+    public Task<Outcome<TResult>> SelectAsync<TResult>(Func<T, TResult> view)
+        where TResult : class => RunAsync(found => Task.FromResult<Outcome<TResult>>(view(found)));
+}
