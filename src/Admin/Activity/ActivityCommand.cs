@@ -16,16 +16,15 @@ internal static class ActivityCommand
     private static Command Activity(Terminal terminal, AdminTarget target)
     {
         var hours = new Option<int?>("--hours") { Description = "The number of hours, 1 to 168. Default: 24" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command(
             "activity", "Shows mail flow by the hour, refusals by reason and the busiest clients of all nodes")
         {
             hours, json,
         };
         command.SetExamples("activity", "activity --hours 3");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync(
                 new UrlQuery("activity").Add("hours", arguments.GetValue(hours) is { } count ? Number(count) : null),
                 ActivityJson.Default.ActivityView, cancellationToken);
@@ -47,33 +46,24 @@ internal static class ActivityCommand
             Show(terminal, "Client", "Connections", view.TopConnections);
             Show(terminal, "Client", "Refusals", view.TopRefusals);
         });
-        return command;
     }
 
     private static Command Logins(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The user's address" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("logins", "Lists where a user has recently logged in from") { address, json };
         command.SetExamples("user logins ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var logins = await client.GetAsync(
                 $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/logins",
                 ActivityJson.Default.PageRecentLoginView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(logins.Items, ActivityJson.Default.RecentLoginView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, logins.Items, ActivityJson.Default.RecentLoginView, () => terminal.Table(
                 ["Time (UTC)", "Protocol", "Address"],
                 [.. logins.Items.Select(login => new[] { TimeText.Write(login.Time), login.Protocol, login.Source })],
-                "There are no recent logins.");
+                "There are no recent logins."));
         });
-        return command;
     }
 
     private static void Show(Terminal terminal, string name, string count, IReadOnlyList<ActivityCountView> rows)

@@ -27,9 +27,8 @@ internal static class AdministratorCommand
         var source = new PasswordSource();
         source.AddWithoutHashTo(command);
         command.SetExamples("admin add root", "admin add desk@example.test --tenant example.test --role help-desk");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (password, isGenerated) = source.Read(arguments, terminal);
             var added = await client.PostAsync(
                 "administrators",
@@ -41,37 +40,28 @@ internal static class AdministratorCommand
                 $"The administrator {added.Name} ({added.Role}{(added.Tenant is { } of ? $" of {of}" : "")}) was added"
                 + (isGenerated ? $" with the password {password}" : "."));
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var tenant = new Option<string?>("--tenant") { Description = "Lists only the administrators of this tenant" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the administrators") { tenant, json };
         command.SetExamples("admin list");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = await client.ListAsync(
                 new UrlQuery("administrators").Add("tenant", arguments.GetValue(tenant)).ToString(),
                 AdministratorJson.Default.PageAdministratorView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, AdministratorJson.Default.AdministratorView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, AdministratorJson.Default.AdministratorView, () => terminal.Table(
                 ["Name", "Role", "Tenant", "Second factor", "Added"],
                 [.. rows.Select(row => new[]
                 {
                     row.Name, row.Role, row.Tenant ?? "-", row.HasSecondFactor ? "yes" : "no",
                     TimeText.Write(row.Created),
                 })],
-                "There are no administrators. Add one with \"mailcluster admin add NAME\".", "Added");
+                "There are no administrators. Add one with \"mailcluster admin add NAME\".", "Added"));
         });
-        return command;
     }
 
     private static Command Password(Terminal terminal, AdminTarget target)
@@ -82,9 +72,8 @@ internal static class AdministratorCommand
         var source = new PasswordSource();
         source.AddWithoutHashTo(command);
         command.SetExamples("admin passwd root");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (password, isGenerated) = source.Read(arguments, terminal);
             var who = arguments.GetRequiredValue(name);
             await client.SendAsync(
@@ -92,7 +81,6 @@ internal static class AdministratorCommand
                 AdministratorJson.Default.AdministratorPassword, cancellationToken);
             terminal.Line($"The password of {who} {(isGenerated ? $"is now {password}" : "was set.")}");
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -102,14 +90,12 @@ internal static class AdministratorCommand
         var confirmation = new Confirmation();
         confirmation.AddTo(command);
         command.SetExamples("admin remove desk@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var who = arguments.GetRequiredValue(name);
             confirmation.Require(arguments, terminal, $"Remove the administrator {who}?");
             await client.DeleteAsync(PathOf(who), cancellationToken);
             terminal.Line($"The administrator {who} was removed.");
         });
-        return command;
     }
 }

@@ -29,9 +29,8 @@ internal static class AliasCommand
         command.SetExamples(
             "alias add info@example.test ann@example.test bob@example.test",
             "alias add '*@example.test' ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var alias = new AliasView(
                 Spell(arguments.GetRequiredValue(address)), [.. arguments.GetRequiredValue(targets).Select(Spell)]);
             var added = await client.PostAsync(
@@ -41,7 +40,6 @@ internal static class AliasCommand
                 : $"Alias {alias.Address} was added.");
             Warn(terminal, added);
         });
-        return command;
     }
 
     private static Command Set(Terminal terminal, AdminTarget target)
@@ -54,9 +52,8 @@ internal static class AliasCommand
         };
         var command = new Command("set", "Replaces the targets of an alias in one step") { address, targets };
         command.SetExamples("alias set info@example.test ann@example.test carol@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"aliases/{AdminClient.Escape(Spell(arguments.GetRequiredValue(address)))}";
 
             // PUT would add a misspelled alias.
@@ -69,7 +66,6 @@ internal static class AliasCommand
                 + $"instead of {NameList.Write(before.Targets)}.");
             Warn(terminal, after);
         });
-        return command;
     }
 
     private static void Warn(Terminal terminal, AliasView alias)
@@ -86,26 +82,18 @@ internal static class AliasCommand
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the aliases of a domain") { domain, json };
         command.SetExamples("alias list example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/aliases";
             var aliases = await client.ListAsync(path, AliasJson.Default.PageAliasView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(aliases, AliasJson.Default.AliasView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, aliases, AliasJson.Default.AliasView, () => terminal.Table(
                 ["Alias", "Targets"],
                 [.. aliases.Select(row => new[] { row.Address, string.Join(", ", row.Targets) })],
-                "The domain has no aliases.");
+                "The domain has no aliases."));
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -113,13 +101,11 @@ internal static class AliasCommand
         var address = new Argument<string>("address") { Description = "The alias address" };
         var command = new Command("remove", "Removes an alias") { address };
         command.SetExamples("alias remove info@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var alias = Spell(arguments.GetRequiredValue(address));
             await client.DeleteAsync($"aliases/{AdminClient.Escape(alias)}", cancellationToken);
             terminal.Line($"Alias {alias} was removed.");
         });
-        return command;
     }
 }

@@ -21,42 +21,32 @@ internal static class AppPasswordCommand
         var name = new Argument<string>("name") { Description = "The device or program, such as phone" };
         var command = new Command("add", "Creates an app password and shows it once") { address, name };
         command.SetExamples("app-password add ann@example.test phone");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var made = await client.PostAsync(
                 PathOf(user), new NewAppPassword(arguments.GetRequiredValue(name)),
                 AppPasswordJson.Default.NewAppPassword, AppPasswordJson.Default.MadeAppPassword, cancellationToken);
             terminal.Line($"The app password {made.Name} of {user} is {made.Password}");
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists a user's app passwords and when each was last used") { address, json };
         command.SetExamples("app-password list ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var passwords = await client.ListAsync(
                 PathOf(arguments.GetRequiredValue(address)), AppPasswordJson.Default.PageAppPasswordView,
                 cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(passwords, AppPasswordJson.Default.AppPasswordView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, passwords, AppPasswordJson.Default.AppPasswordView, () => terminal.Table(
                 ["Name", "Created", "Last used"],
                 [.. passwords.Select(row => new[] { row.Name, Write(row.Created), Write(row.LastUsed) })],
-                "The user has no app passwords.");
+                "The user has no app passwords."));
         });
-        return command;
     }
 
     private static Command Revoke(Terminal terminal, AdminTarget target)
@@ -65,14 +55,12 @@ internal static class AppPasswordCommand
         var name = new Argument<string>("name") { Description = "The name, from 'app-password list'" };
         var command = new Command("revoke", "Revokes an app password") { address, name };
         command.SetExamples("app-password revoke ann@example.test phone");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (user, device) = (arguments.GetRequiredValue(address), arguments.GetRequiredValue(name));
             await client.DeleteAsync($"{PathOf(user)}/{AdminClient.Escape(device)}", cancellationToken);
             terminal.Line($"The app password {device} of {user} was revoked.");
         });
-        return command;
     }
 
     private static string Write(DateTimeOffset? time) =>

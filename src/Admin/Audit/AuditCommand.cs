@@ -28,7 +28,7 @@ internal static class AuditCommand
         {
             Description = "Shows at most this many entries", DefaultValueFactory = _ => PageRequest.DefaultRows,
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("audit", "Shows who changed what, newest first");
         Array.ForEach<Option>([.. filters, since, until, limit, json], command.Add);
         command.SetExamples("audit --since 7d", "audit --tenant 'Example Ltd' --action user", "audit --target ann@");

@@ -40,9 +40,8 @@ internal static class ReplyCommand
         command.SetExamples(
             "user reply ann@example.test --text 'I am back on 7 January.' --from 2026-12-24 --until 2027-01-07",
             "user reply ann@example.test --off");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var path = $"users/{AdminClient.Escape(user)}/reply";
             if (arguments.GetValue(off))
@@ -63,7 +62,6 @@ internal static class ReplyCommand
                 Show(terminal, user, reply, arguments.GetValue(json));
             }
         });
-        return command;
     }
 
     private static Argument<string> Address() => new("address") { Description = "The user's address" };

@@ -43,12 +43,10 @@ internal sealed class BodyCommands(Terminal terminal)
     {
         var command = new Command("status", "Shows where bodies are stored, and whether the object store works");
         command.SetExamples("store status");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return _target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = _target.Connect(arguments);
             Show(arguments, await client.GetAsync("store", BodyJson.Default.StoreView, cancellationToken));
         });
-        return command;
     }
 
     private Command Move()
@@ -120,13 +118,11 @@ internal sealed class BodyCommands(Terminal terminal)
             force,
         };
         command.SetExamples("store claim");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return _target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = _target.Connect(arguments);
             var path = new UrlQuery("store/claim").Add("force", arguments.GetValue(force) ? "true" : null).ToString();
             Show(arguments, await client.PostAsync(path, BodyJson.Default.StoreView, cancellationToken));
         });
-        return command;
     }
 
     private void Show(ParseResult arguments, StoreView store)

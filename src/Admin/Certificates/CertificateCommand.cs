@@ -31,13 +31,12 @@ internal static class CertificateCommand
         {
             Description = "Lists only certificates that are missing, expired or failing",
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command =
             new Command("list", "Lists each name's state, and why it has no certificate") { name, stuck, json };
         command.SetExamples("certificate list", "certificate list --stuck", "certificate list example.test --json");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var query = arguments.GetValue(name) is { } one
                 ? new UrlQuery($"certificates/{AdminClient.Escape(one)}")
                 : new UrlQuery("certificates").Add("limit", "1000")
@@ -56,13 +55,7 @@ internal static class CertificateCommand
                 terminal.Error.WriteLine(notice);
             }
 
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(all, CertificateJson.Default.CertificateView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, all, CertificateJson.Default.CertificateView, () => terminal.Table(
                 ["Name", "State", "Expires", "Why"],
                 [
                     .. all.SelectMany(static certificate => certificate.Names).Select(static row => new[]
@@ -70,9 +63,8 @@ internal static class CertificateCommand
                         row.Name, row.State, row.Expires is { } expires ? TimeText.Write(expires) : "", row.Why,
                     }),
                 ],
-                arguments.GetValue(stuck) ? "No certificate is stuck." : "There are no certificates.", "Expires");
+                arguments.GetValue(stuck) ? "No certificate is stuck." : "There are no certificates.", "Expires"));
         });
-        return command;
     }
 
     private static Command Renew(Terminal terminal, AdminTarget target)
@@ -80,9 +72,8 @@ internal static class CertificateCommand
         var name = new Argument<string>("name") { Description = NameText };
         var command = new Command("renew", "Checks DNS and orders a new certificate now") { name };
         command.SetExamples("certificate renew example.test", "certificate renew mx.example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var subject = arguments.GetRequiredValue(name);
             var path = $"certificates/{AdminClient.Escape(subject)}";
             await client.PostAsync($"{path}/renew", cancellationToken);
@@ -95,6 +86,5 @@ internal static class CertificateCommand
                 terminal.Error.WriteLine(paused);
             }
         });
-        return command;
     }
 }

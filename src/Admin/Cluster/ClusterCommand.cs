@@ -12,12 +12,11 @@ internal static class ClusterCommand
 
     private static Command Status(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("status", "Shows the nodes with their states, leases and shards") { json };
         command.SetExamples("cluster status");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync("cluster", ClusterJson.Default.ClusterView, cancellationToken);
             if (arguments.GetValue(json))
             {
@@ -32,7 +31,6 @@ internal static class ClusterCommand
             terminal.Line(string.Create(CultureInfo.InvariantCulture,
                 $"{view.Shards} shards, {view.Moving} moving, {view.Unowned} without an owner; reported by {view.Node}."));
         });
-        return command;
     }
 
     private static Command Drain(Terminal terminal, AdminTarget target)
@@ -41,9 +39,8 @@ internal static class ClusterCommand
         var command = new Command(
             "drain", "Tells a node to hand over its shards, finish its sessions and exit") { node };
         command.SetExamples("cluster drain mx2.example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(node);
             var view = await client.PostAsync(
                 $"cluster/nodes/{AdminClient.Escape(name)}/drain", ClusterJson.Default.ClusterView, cancellationToken);
@@ -52,7 +49,6 @@ internal static class ClusterCommand
             terminal.Line($"Asked {name} to drain (state: {state ?? "gone"}). "
                 + "Watch its progress with 'mailcluster cluster status'.");
         });
-        return command;
     }
 
     private static string[] Cells(NodeView node) =>

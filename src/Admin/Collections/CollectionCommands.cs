@@ -39,9 +39,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
         var (address, json) = (Address(), Json());
         var command = new Command("list", $"Lists a user's {kind.Noun()}s with their URLs") { address, json };
         command.SetExamples($"{kind.Word()} list ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = (await client.ListAsync(
                     PathOf(arguments.GetRequiredValue(address)), CollectionJson.Default.PageCollectionView,
                     cancellationToken))
@@ -56,7 +55,6 @@ internal sealed class CollectionCommands(CollectionKind kind)
             var count = kind == CollectionKind.Calendar ? columns.Length : columns.Length - 2;
             terminal.Table(columns[..count], [.. rows.Select(row => Cells(row)[..count])], "", "Size", "URL");
         });
-        return command;
 
         static string[] Cells(CollectionView row) =>
         [
@@ -71,9 +69,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
         var (address, name) = (Address(), new Argument<string>("name") { Description = "The name that clients show" });
         var command = new Command("add", $"Creates a further {kind.Noun()}") { address, name };
         command.SetExamples($"{kind.Word()} add ann@example.test {Example}");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var added = await client.PostAsync(
                 $"{PathOf(arguments.GetRequiredValue(address))}/{kind.Segment()}",
                 new NewCollection(arguments.GetRequiredValue(name)), CollectionJson.Default.NewCollection,
@@ -81,7 +78,6 @@ internal sealed class CollectionCommands(CollectionKind kind)
             terminal.Line(
                 $"The {kind.Noun()} {added.DisplayName} was created{(added.Url is { } url ? $": {url}" : ".")}");
         });
-        return command;
     }
 
     private Command Remove(Terminal terminal, AdminTarget target)
@@ -90,15 +86,13 @@ internal sealed class CollectionCommands(CollectionKind kind)
         var command = new Command("remove", $"Deletes one {kind.Noun()} with all its items") { address, name };
         confirmation.AddTo(command);
         command.SetExamples($"{kind.Word()} remove ann@example.test {Example}");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var named = arguments.GetRequiredValue(name);
             confirmation.Require(arguments, terminal, $"Delete the {kind.Noun()} {named} with all its items?");
             await client.DeleteAsync(PathOf(arguments.GetRequiredValue(address), named), cancellationToken);
             terminal.Line($"The {kind.Noun()} {named} was deleted.");
         });
-        return command;
     }
 
     private Command Invitations(Terminal terminal, AdminTarget target)
@@ -106,15 +100,13 @@ internal sealed class CollectionCommands(CollectionKind kind)
         var (address, name) = (Address(), Name());
         var command = new Command("invitations", "Chooses the calendar that takes new invitations") { address, name };
         command.SetExamples("calendar invitations ann@example.test Work");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var named = arguments.GetRequiredValue(name);
             await client.PutAsync(
                 $"{PathOf(arguments.GetRequiredValue(address), named)}/invitations", cancellationToken);
             terminal.Line($"New invitations go into the calendar {named}.");
         });
-        return command;
     }
 
     private Command Publish(Terminal terminal, AdminTarget target)
@@ -126,16 +118,14 @@ internal sealed class CollectionCommands(CollectionKind kind)
             address, name, busy,
         };
         command.SetExamples("calendar publish ann@example.test", "calendar publish ann@example.test Work --busy");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = arguments.GetValue(busy) ? PublicationView.Busy : PublicationView.Full;
             var published = await client.PutAsync(
                 $"{PathOf(arguments.GetRequiredValue(address), arguments.GetRequiredValue(name))}/published/{view}",
                 CollectionJson.Default.PublicationView, cancellationToken);
             terminal.Line(published.Url!);
         });
-        return command;
     }
 
     private Command Unpublish(Terminal terminal, AdminTarget target)
@@ -146,9 +136,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
         var command = new Command("unpublish", "Revokes the secret URLs of a calendar") { address, name, only };
         command.SetExamples(
             "calendar unpublish ann@example.test", "calendar unpublish ann@example.test Work --only full");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = PathOf(arguments.GetRequiredValue(address), arguments.GetRequiredValue(name));
             string[] views = arguments.GetValue(only) is { } one ? [one] : [PublicationView.Full, PublicationView.Busy];
             var missing = 0;
@@ -165,7 +154,6 @@ internal sealed class CollectionCommands(CollectionKind kind)
                 }
             }
         });
-        return command;
     }
 
     private Command Export(Terminal terminal, AdminTarget target)
@@ -183,9 +171,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
             address, file, name,
         };
         command.SetExamples($"export {kind.Word()} ann@example.test ann.{extension} --name {Example}");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             using var answer = await client.DownloadAsync(
                 new UrlQuery($"{PathOf(arguments.GetRequiredValue(address), arguments.GetRequiredValue(name))}/export"),
                 cancellationToken);
@@ -193,7 +180,6 @@ internal sealed class CollectionCommands(CollectionKind kind)
             await SaveAsync(answer.Content, path, cancellationToken);
             terminal.Line($"The {kind.Noun()} was exported to {path}.");
         });
-        return command;
     }
 
     private Argument<string> OptionalName()

@@ -35,12 +35,8 @@ internal sealed class AdminClient : IDisposable
 
     public static string Escape(string segment) => Uri.EscapeDataString(segment);
 
-    public async Task<T> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), Patience, cancellationToken);
-        return await ReadAsync(answer, type, cancellationToken);
-    }
+    public Task<T> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Get, path, type, cancellationToken);
 
     public Task<T> GetAsync<T>(UrlQuery query, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         GetAsync(query.ToString(), type, cancellationToken);
@@ -77,26 +73,16 @@ internal sealed class AdminClient : IDisposable
         return items;
     }
 
-    public async Task<T> PostAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Post, Url(path)), Patience, cancellationToken);
-        return await ReadAsync(answer, type, cancellationToken);
-    }
+    public Task<T> PostAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Post, path, type, cancellationToken);
 
     /// <summary>Posts a request that has no response body.</summary>
-    public async Task PostAsync(string path, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Post, Url(path)), Patience, cancellationToken);
-    }
+    public Task PostAsync(string path, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Post, path, cancellationToken);
 
     /// <summary>Puts a request that has neither a body nor a response body.</summary>
-    public async Task PutAsync(string path, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Put, Url(path)), Patience, cancellationToken);
-    }
+    public Task PutAsync(string path, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Put, path, cancellationToken);
 
     public async Task SendAsync<T>(
         HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
@@ -121,12 +107,8 @@ internal sealed class AdminClient : IDisposable
     }
 
     /// <summary>Sends a PUT without a body.</summary>
-    public async Task<T> PutAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Put, Url(path)), Patience, cancellationToken);
-        return await ReadAsync(answer, type, cancellationToken);
-    }
+    public Task<T> PutAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Put, path, type, cancellationToken);
 
     /// <summary>Posts a large body, with a timeout that grows with its size.</summary>
     /// <param name="octets">The approximate size of the content.</param>
@@ -144,18 +126,11 @@ internal sealed class AdminClient : IDisposable
         return await ReadAsync(answer, type, cancellationToken);
     }
 
-    public async Task DeleteAsync(string path, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), Patience, cancellationToken);
-    }
+    public Task DeleteAsync(string path, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Delete, path, cancellationToken);
 
-    public async Task<T> DeleteAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-    {
-        using var answer =
-            await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), Patience, cancellationToken);
-        return await ReadAsync(answer, type, cancellationToken);
-    }
+    public Task<T> DeleteAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        CallAsync(HttpMethod.Delete, path, type, cancellationToken);
 
     /// <summary>Returns when the header has arrived. The caller reads the content as a stream.</summary>
     public Task<HttpResponseMessage> DownloadAsync(UrlQuery query, CancellationToken cancellationToken) => SendAsync(
@@ -178,6 +153,18 @@ internal sealed class AdminClient : IDisposable
     }
 
     private static string Url(string path) => $"{AdminEndpoints.Prefix}/{path}";
+
+    private async Task CallAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    {
+        using var answer = await SendAsync(new HttpRequestMessage(method, Url(path)), Patience, cancellationToken);
+    }
+
+    private async Task<T> CallAsync<T>(
+        HttpMethod method, string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        using var answer = await SendAsync(new HttpRequestMessage(method, Url(path)), Patience, cancellationToken);
+        return await ReadAsync(answer, type, cancellationToken);
+    }
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request, TimeSpan patience, CancellationToken cancellationToken, bool isStreamed = false)

@@ -53,6 +53,25 @@ internal sealed class AdminTarget
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static string TokenOfFile(string path) => CheckToken(File.ReadAllText(path).Trim(), path);
 
+    /// <summary>Sets the command's action, which gets a client for the target node. Returns the command.</summary>
+    public Command Bind(Command command, Func<AdminClient, ParseResult, CancellationToken, Task> action) =>
+        Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            await action(client, arguments, cancellationToken);
+            return ExitCode.Done;
+        });
+
+    /// <summary>Sets an action that returns the exit code.</summary>
+    public Command Bind(Command command, Func<AdminClient, ParseResult, CancellationToken, Task<int>> action)
+    {
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            using var client = Connect(arguments);
+            return await action(client, arguments, cancellationToken);
+        });
+        return command;
+    }
+
     public AdminClient Connect(ParseResult arguments)
     {
         var node = Settings(arguments);

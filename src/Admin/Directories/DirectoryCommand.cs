@@ -37,9 +37,8 @@ internal static class DirectoryCommand
         var (tenant, json) = (Tenant(), Json());
         var command = new Command("show", "Shows a tenant's directory settings and the last sync") { tenant, json };
         command.SetExamples("directory show --tenant Smith");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync(
                 PathOf(arguments.GetRequiredValue(tenant)), DirectoryJson.Default.DirectoryView, cancellationToken);
             if (arguments.GetValue(json))
@@ -57,7 +56,6 @@ internal static class DirectoryCommand
                     + (report.Result == SyncReport.Stopped ? " Confirm it with \"directory sync\"." : ""));
             }
         });
-        return command;
     }
 
     private static Command Test(Terminal terminal, AdminTarget target)
@@ -116,9 +114,8 @@ internal static class DirectoryCommand
             tenant, dryRun, yes, relink, divert, json,
         };
         command.SetExamples("directory sync --tenant Smith --dry-run", "directory sync --tenant Smith");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = PathOf(arguments.GetRequiredValue(tenant)) + "/sync";
             var request = new SyncRequest(
                 arguments.GetValue(dryRun), arguments.GetValue(yes) ? int.MaxValue : 0, arguments.GetValue(relink),
@@ -133,7 +130,6 @@ internal static class DirectoryCommand
             terminal.Json(report, DirectoryJson.Default.SyncReport);
             return IsSuccess(report) ? ExitCode.Done : ExitCode.Refused;
         });
-        return command;
     }
 
     private static async Task SyncAsync(

@@ -15,12 +15,11 @@ internal static class DiscoveryCommands
     private static Command ClientSettings(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The user, such as ann@example.test" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("client-settings", "Shows the settings for a user's mail client") { address, json };
         command.SetExamples("user client-settings ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var settings = await client.GetAsync(
                 $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/client-settings",
                 DiscoveryJson.Default.ClientSettingsView, cancellationToken);
@@ -46,7 +45,6 @@ internal static class DiscoveryCommands
                 terminal.Line($"Apple profile: {url}");
             }
         });
-        return command;
     }
 
     private static Command MtaSts(Terminal terminal, AdminTarget target)
@@ -56,12 +54,11 @@ internal static class DiscoveryCommands
         {
             Description = "Sets the mode: testing, enforce, none, or default for Discovery.MtaStsMode",
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("mta-sts", "Shows a domain's MTA-STS policy, or sets its mode") { name, mode, json };
         command.SetExamples("domain mta-sts example.test", "domain mta-sts example.test --mode enforce");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var domain = arguments.GetRequiredValue(name);
             var (path, type) = ($"domains/{AdminClient.Escape(domain)}/mta-sts", DiscoveryJson.Default.MtaStsView);
             var policy = arguments.GetValue(mode) is { } chosen
@@ -80,6 +77,5 @@ internal static class DiscoveryCommands
                 ? $"Senders fetch this policy when _mta-sts.{domain} has the TXT record: {policy.RecordText}"
                 : "The node does not serve this policy, because Web.Bindings is empty.");
         });
-        return command;
     }
 }

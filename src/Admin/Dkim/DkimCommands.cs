@@ -53,16 +53,15 @@ internal static class DkimCommands
         {
             Description = "Creates a new key when the current one has signed for this many days; off ends that",
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("settings", "Shows or sets a domain's DKIM algorithms and rotation schedule")
         {
             name, algorithms, rotate, json,
         };
         command.SetExamples(
             "domain key settings example.test --algorithms rsa", "domain key settings example.test --rotate-days 180");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (path, type) = (
                 $"domains/{AdminClient.Escape(arguments.GetRequiredValue(name))}/dkim", DkimJson.Default.DkimSettings);
             var settings = await client.GetAsync(path, type, cancellationToken);
@@ -88,7 +87,6 @@ internal static class DkimCommands
                 terminal.Line("'mailcluster domain dns' shows whether a new record has to be published.");
             }
         });
-        return command;
     }
 
     private static string[]? AlgorithmsOf(string list) => list.Trim().ToLowerInvariant() switch

@@ -15,13 +15,12 @@ internal static class DomainRecordCommands
     private static Command Records(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command(
             "dns", "Prints the DNS records that a domain should publish, and checks them") { name, json };
         command.SetExamples("domain dns example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var found = await client.PostAsync(
                 $"domains/{AdminClient.Escape(arguments.GetRequiredValue(name))}/dns",
                 DomainRecordJson.Default.DomainRecordsView, cancellationToken);
@@ -44,7 +43,6 @@ internal static class DomainRecordCommands
 
             CertificateCommand.WriteStates(terminal, found.Certificates);
         });
-        return command;
     }
 
     private static Command Keys(Terminal terminal, AdminTarget target)
@@ -61,23 +59,15 @@ internal static class DomainRecordCommands
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var name = Name();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("list", "Lists the DKIM keys of a domain, newest first") { name, json };
         command.SetExamples("domain key list example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var found = await client.GetAsync(
                 Path(arguments.GetRequiredValue(name)), DomainRecordJson.Default.SigningKeysView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(found, DomainRecordJson.Default.SigningKeysView);
-                return;
-            }
-
-            Print(terminal, found);
+            json.PrintOr(arguments, found, DomainRecordJson.Default.SigningKeysView, () => Print(terminal, found));
         });
-        return command;
     }
 
     private static Command Add(Terminal terminal, AdminTarget target)
@@ -86,13 +76,11 @@ internal static class DomainRecordCommands
         var command =
             new Command("add", "Creates DKIM keys; signing starts when 'domain dns' finds their records") { name };
         command.SetExamples("domain key add example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             Print(terminal, await client.PostAsync(
                 Path(arguments.GetRequiredValue(name)), DomainRecordJson.Default.SigningKeysView, cancellationToken));
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -102,15 +90,13 @@ internal static class DomainRecordCommands
         var command =
             new Command("remove", "Removes a DKIM key; keep its DNS record for a few days") { name, selector };
         command.SetExamples("domain key remove example.test rsa20260101-000000");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var key = arguments.GetRequiredValue(selector);
             await client.DeleteAsync(
                 $"{Path(arguments.GetRequiredValue(name))}/{AdminClient.Escape(key)}", cancellationToken);
             terminal.Line($"The key {key} was removed.");
         });
-        return command;
     }
 
     /// <summary>Scripts get the four columns that were released, and find the state in --json.</summary>

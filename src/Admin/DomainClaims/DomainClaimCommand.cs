@@ -14,29 +14,21 @@ internal static class DomainClaimCommand
 
     private static Command Pending(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("pending", "Lists the domains that wait for proof or approval") { json };
         command.SetExamples("domain pending");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = await client.ListAsync(
                 "pending-domains", DomainClaimJson.Default.PageDomainClaimView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, DomainClaimJson.Default.DomainClaimView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, DomainClaimJson.Default.DomainClaimView, () => terminal.Table(
                 ["Domain", "Tenant", "Added", "TXT record", "Text"],
                 [.. rows.Select(row => new[]
                 {
                     row.Name, row.Tenant, TimeText.Write(row.Created), row.RecordName, row.RecordText,
                 })],
-                "No domain is pending.", "Added");
+                "No domain is pending.", "Added"));
         });
-        return command;
     }
 
     private static AdminCommandFactory Change(string verb, string description, string result) => (terminal, target) =>

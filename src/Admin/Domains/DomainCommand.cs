@@ -21,9 +21,8 @@ internal static class DomainCommand
         };
         var command = new Command("add", "Adds a domain with its postmaster mailbox") { name, tenant };
         command.SetExamples("domain add example.test --tenant 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var wanted = new NewDomain(arguments.GetRequiredValue(name), arguments.GetValue(tenant));
             var added = await client.PostAsync(
                 "domains", wanted, DomainJson.Default.NewDomain, DomainJson.Default.DomainView, cancellationToken);
@@ -43,28 +42,20 @@ internal static class DomainCommand
                 await NewTenantWarning.WriteAsync(terminal, client, created, isDryRun: false, cancellationToken);
             }
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the domains") { json };
         command.SetExamples("domain list", "domain list --json");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var domains = await client.ListAsync("domains", DomainJson.Default.PageDomainView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(domains, DomainJson.Default.DomainView);
-                return;
-            }
-
-            terminal.Table(["Domain", "Tenant"], [.. domains.Select(row => new[] { row.Name, row.Tenant })],
-                "There is no domain yet.");
+            json.PrintListOr(arguments, domains, DomainJson.Default.DomainView, () =>
+                terminal.Table(["Domain", "Tenant"], [.. domains.Select(row => new[] { row.Name, row.Tenant })],
+                    "There is no domain yet."));
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -79,9 +70,8 @@ internal static class DomainCommand
         var command = new Command("remove", "Removes a domain") { name, withUsers, dryRun };
         confirmation.AddTo(command);
         command.SetExamples("domain remove example.test", "domain remove example.test --with-users --dry-run");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var domain = arguments.GetRequiredValue(name);
             var removal = await DomainRemoval.ReadAsync(client, domain, cancellationToken);
             var contents = removal.Contents;
@@ -107,6 +97,5 @@ internal static class DomainCommand
             terminal.Line($"Domain {domain} was removed.");
             removal.WriteLosses(terminal, "Removed");
         });
-        return command;
     }
 }

@@ -42,9 +42,8 @@ internal static class ExportCommand
         command.Add(name);
         command.Add(path);
         Array.ForEach<Option>([format, passwords, json], command.Add);
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var query = new UrlQuery($"{collection}/{AdminClient.Escape(arguments.GetRequiredValue(name))}/export")
                 .Add("format", arguments.GetValue(format))
                 .Add("passwords", arguments.GetValue(passwords) ? "true" : null);
@@ -65,7 +64,6 @@ internal static class ExportCommand
                 terminal.Line($"{ExportNames.Users} has no passwords; --with-passwords includes their hashes.");
             }
         });
-        return command;
     }
 
     private static async Task<(string Root, ExportSummary Summary)> DownloadAsync(

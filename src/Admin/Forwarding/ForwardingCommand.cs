@@ -40,9 +40,8 @@ internal static class ForwardingCommand
         command.SetExamples(
             "user forward ann@example.test ann@other.example --keep",
             "user forward ann@example.test --off");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var path = $"users/{AdminClient.Escape(user)}/forwarding";
             if (arguments.GetValue(off))
@@ -59,7 +58,6 @@ internal static class ForwardingCommand
                 : await client.GetAsync(path, ForwardingJson.Default.ForwardingView, cancellationToken);
             Show(terminal, user, forwarding, arguments.GetValue(json));
         });
-        return command;
     }
 
     private static Argument<string> Address() => new("address") { Description = "The user's address" };

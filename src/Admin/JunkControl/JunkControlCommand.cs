@@ -14,12 +14,11 @@ internal static class JunkControlCommand
 
     private static Command Status(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("status", "Tests the DNS lists, and shows the state of greylisting") { json };
         command.SetExamples("junk status");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view =
                 await client.GetAsync("junk-control", JunkControlJson.Default.JunkControlView, cancellationToken);
             if (arguments.GetValue(json))
@@ -37,18 +36,16 @@ internal static class JunkControlCommand
                 : "Held junk stays in the queue (Smtp.HeldJunk).");
             terminal.Line(Invariant($"Messages in quarantine: {view.Quarantined}"));
         });
-        return command;
     }
 
     private static Command Check(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("client") { Description = "The client's IP address" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("check", "Looks an IP address up in the DNS lists") { address, json };
         command.SetExamples("junk check 192.0.2.1");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync(
                 $"junk-control/clients/{AdminClient.Escape(arguments.GetRequiredValue(address))}",
                 JunkControlJson.Default.ClientScoreView, cancellationToken);
@@ -61,7 +58,6 @@ internal static class JunkControlCommand
             Show(terminal, view.Lists, "No DNS list applies to this client.");
             terminal.Line(Invariant($"{view.Client} has the score {view.Score}. Action: {view.Action}."));
         });
-        return command;
     }
 
     private static void Show(Terminal terminal, IReadOnlyList<DnsListView> lists, string whenEmpty) => terminal.Table(

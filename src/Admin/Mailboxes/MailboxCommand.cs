@@ -13,21 +13,14 @@ internal static class MailboxCommand
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The user's address" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows the number and size of the messages in a mailbox") { address, json };
         command.SetExamples("mailbox show ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"mailboxes/{AdminClient.Escape(arguments.GetRequiredValue(address))}";
             var mailbox = await client.GetAsync(path, MailboxJson.Default.MailboxView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(mailbox, MailboxJson.Default.MailboxView);
-                return;
-            }
-
-            terminal.Table(["", ""], [
+            json.PrintOr(arguments, mailbox, MailboxJson.Default.MailboxView, () => terminal.Table(["", ""], [
                 ["Mailbox", mailbox.Address],
                 ["State", mailbox.Suspended ? "suspended" : "active"],
                 ["Messages", mailbox.Messages.ToString("N0", CultureInfo.InvariantCulture)],
@@ -35,9 +28,8 @@ internal static class MailboxCommand
                 ["Quota", Quota(mailbox)],
                 ["Oldest", Write(mailbox.Oldest)],
                 ["Newest", Write(mailbox.Newest)],
-            ], "");
+            ], ""));
         });
-        return command;
     }
 
     private static string Quota(MailboxView mailbox) => mailbox.QuotaOctets is { } octets

@@ -20,37 +20,26 @@ internal static class PoolCommand
         };
         var command = new Command("set", "Adds a pool, or replaces its addresses") { name, addresses };
         command.SetExamples("pool set acme 192.0.2.10=mail.acme.example 2001:db8::10=mail.acme.example");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var pool = await client.PutAsync(
                 $"pools/{AdminClient.Escape(arguments.GetRequiredValue(name))}",
                 NewPool.Parse(arguments.GetRequiredValue(addresses)), PoolJson.Default.NewPool,
                 PoolJson.Default.PoolView, cancellationToken);
             Print(terminal, [pool]);
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the pools and the nodes that have each address") { json };
         command.SetExamples("pool list");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var pools = await client.ListAsync("pools", PoolJson.Default.PagePoolView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(pools, PoolJson.Default.PoolView);
-            }
-            else
-            {
-                Print(terminal, pools);
-            }
+            json.PrintListOr(arguments, pools, PoolJson.Default.PoolView, () => Print(terminal, pools));
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -58,14 +47,12 @@ internal static class PoolCommand
         var name = Name();
         var command = new Command("remove", "Removes a pool that is not assigned") { name };
         command.SetExamples("pool remove acme");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var pool = arguments.GetRequiredValue(name);
             await client.DeleteAsync($"pools/{AdminClient.Escape(pool)}", cancellationToken);
             terminal.Line($"The pool {pool} was removed.");
         });
-        return command;
     }
 
     private static void Print(Terminal terminal, List<PoolView> pools)

@@ -33,9 +33,8 @@ internal static class QuarantineCommand
             }
         });
         command.SetExamples("quarantine set 'Example Ltd' --keep-for 14d", "quarantine set 'Example Ltd' --off");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (name, type) = (arguments.GetRequiredValue(tenant), QuarantineJson.Default.QuarantineSettings);
             var path = $"tenants/{AdminClient.Escape(name)}/quarantine";
             var isOn = arguments.GetValue(on) || arguments.GetValue(keepFor) is not null;
@@ -45,7 +44,6 @@ internal static class QuarantineCommand
             terminal.Line(settings.Enabled ? $"Junk for {name} is kept in quarantine for {settings.KeepFor}."
                 : $"Junk for {name} is delivered to the Junk folders.");
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
@@ -61,13 +59,12 @@ internal static class QuarantineCommand
             Description = "Shows at most this many messages, up to 1000",
             DefaultValueFactory = _ => PageRequest.DefaultRows,
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command =
             new Command("list", "Searches the quarantine, newest first") { words, tenant, after, limit, json };
         command.SetExamples("quarantine list --tenant 'Example Ltd'", "quarantine list ann@example.test invoice");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var page = await client.GetAsync(
                 new UrlQuery("quarantine").Add("q", string.Join(' ', arguments.GetValue(words) ?? []))
                     .Add("tenant", arguments.GetValue(tenant)).Add("after", arguments.GetValue(after))
@@ -95,18 +92,16 @@ internal static class QuarantineCommand
                 await terminal.Error.WriteLineAsync($"There are older messages. Continue with --after {page.Next}.");
             }
         });
-        return command;
     }
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var id = new Argument<string>("id") { Description = "The id from \"quarantine list\"" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows why a message is in quarantine, and its header") { id, json };
         command.SetExamples("quarantine show 4711");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync(
                 PathOf(arguments.GetRequiredValue(id)), QuarantineJson.Default.QuarantinedView, cancellationToken);
             if (arguments.GetValue(json))
@@ -121,7 +116,6 @@ internal static class QuarantineCommand
                 "");
             terminal.Line(view.Header ?? "");
         });
-        return command;
     }
 
     private static Command Release(Terminal terminal, AdminTarget target)
@@ -129,16 +123,14 @@ internal static class QuarantineCommand
         var ids = Ids();
         var command = new Command("release", "Delivers quarantined messages to their recipients") { ids };
         command.SetExamples("quarantine release 4711");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             foreach (var id in arguments.GetRequiredValue(ids).Distinct())
             {
                 await client.PostAsync($"{PathOf(id)}/release", cancellationToken);
                 terminal.Line($"Message {id} was released.");
             }
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)

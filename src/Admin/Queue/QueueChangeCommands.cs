@@ -13,15 +13,13 @@ internal static class QueueChangeCommands
         var id = Id();
         var command = new Command("why", "Explains why a message is still queued") { id };
         command.SetExamples("queue why 42");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var reason = await client.GetAsync(
                 $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/why", QueueJson.Default.QueueReasonView,
                 cancellationToken);
             terminal.Line(reason.Why);
         });
-        return command;
     }
 
     public static Command Hold(Terminal terminal, AdminTarget target)
@@ -29,15 +27,13 @@ internal static class QueueChangeCommands
         var id = Id();
         var command = new Command("hold", "Holds an outbound message until it is released") { id };
         command.SetExamples("queue hold 42");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var done = await client.PostAsync(
                 $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}/hold", QueueJson.Default.QueueChangeView,
                 cancellationToken);
             terminal.Line(Count(done, "held"));
         });
-        return command;
     }
 
     public static Command Release(Terminal terminal, AdminTarget target)
@@ -46,14 +42,12 @@ internal static class QueueChangeCommands
         var command = new Command("release", "Releases held messages for delivery");
         which.AddTo(command);
         command.SetExamples("queue release 42", "queue release --user ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var done = await client.PostAsync(
                 which.Path(arguments, "release"), QueueJson.Default.QueueChangeView, cancellationToken);
             terminal.Line(Count(done, "released"));
         });
-        return command;
     }
 
     public static Command Remove(Terminal terminal, AdminTarget target)

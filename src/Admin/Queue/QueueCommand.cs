@@ -48,16 +48,15 @@ internal static class QueueCommand
             }
         });
         var after = new Option<string?>("--after") { Description = "Lists entries after this queue id" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command =
             new Command("list", "Lists queued messages, oldest first")
             {
                 mailbox, recipient, domain, held, user, limit, after, json,
             };
         command.SetExamples("queue list", "queue list --domain example.test --limit 20");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var query = new StringBuilder();
             Add(query, "mailbox", arguments.GetValue(mailbox));
             Add(query, "recipient", arguments.GetValue(recipient));
@@ -66,29 +65,21 @@ internal static class QueueCommand
             Add(query, "user", arguments.GetValue(user));
             var rows = await ReadAsync(
                 client, query.ToString(), arguments.GetValue(limit), arguments.GetValue(after), cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, QueueJson.Default.QueuedView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, QueueJson.Default.QueuedView, () => terminal.Table(
                 ["Id", "Message", "Sender", "Recipient", "Octets", "Queued", "Attempts", "Next attempt", "Last error"],
                 [.. rows.Select(Cells)],
-                "No queued message matches.", "Message", "Attempts", "Octets", "Sender", "Queued", "Last error");
+                "No queued message matches.", "Message", "Attempts", "Octets", "Sender", "Queued", "Last error"));
         });
-        return command;
     }
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var id = new Argument<string>("id") { Description = "The queue id, from 'queue list'" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows a queued message") { id, json };
         command.SetExamples("queue show 42");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var row = await client.GetAsync(
                 $"queue/{AdminClient.Escape(arguments.GetRequiredValue(id))}", QueueJson.Default.QueuedView,
                 cancellationToken);
@@ -111,7 +102,6 @@ internal static class QueueCommand
                 ["Last error", cells[8]],
             ], "");
         });
-        return command;
     }
 
     private static Command Retry(Terminal terminal, AdminTarget target)
@@ -129,9 +119,8 @@ internal static class QueueCommand
             }
         });
         command.SetExamples("queue retry 42", "queue retry --all");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             if (arguments.GetValue(dryRun))
             {
                 var waiting = arguments.GetValue(id) is { } named
@@ -149,7 +138,6 @@ internal static class QueueCommand
             terminal.Line(
                 string.Create(CultureInfo.InvariantCulture, $"{done.Retried} queued messages will be retried now."));
         });
-        return command;
     }
 
     private static async Task<List<QueuedView>> ReadAsync(

@@ -25,32 +25,24 @@ internal static class QuotaCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows the limits in force and where each comes from")
         {
             Name, Tenant, json,
         };
         RequireOneName(command);
         command.SetExamples("quota show ann@example.test", "quota show --tenant 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var quota = await client.GetAsync(Path(arguments), QuotaJson.Default.QuotaView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(quota, QuotaJson.Default.QuotaView);
-                return;
-            }
-
-            terminal.Table(["", "", "From"], [
+            json.PrintOr(arguments, quota, QuotaJson.Default.QuotaView, () => terminal.Table(["", "", "From"], [
                 ["Name", quota.Name, ""],
                 ["Storage", quota.Storage.Value is { } storage ? Size(storage) : "unlimited", quota.Storage.From],
                 ["Warning", quota.Warning.Value is { } percent ? $"at {percent} %" : "none", quota.Warning.From],
                 ["Retention", quota.Retention.Value is { } days ? $"{days} days" : "forever", quota.Retention.From],
                 .. Used(quota),
-            ], "");
+            ], ""));
         });
-        return command;
     }
 
     private static Command Set(Terminal terminal, AdminTarget target)
@@ -80,16 +72,14 @@ internal static class QuotaCommand
         command.SetExamples(
             "quota set ann@example.test --storage 5G --warning 90",
             "quota set example.test --retention 365");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var limits = new NewLimits(
                 arguments.GetValue(storage), arguments.GetValue(warning), arguments.GetValue(retention));
             await client.SendAsync(
                 HttpMethod.Patch, Path(arguments), limits, QuotaJson.Default.NewLimits, cancellationToken);
             terminal.Line($"The limits of {arguments.GetValue(Tenant) ?? arguments.GetValue(Name)} were set.");
         });
-        return command;
     }
 
     private static void RequireOneName(Command command) => command.Validators.Add(result =>

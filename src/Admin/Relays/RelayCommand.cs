@@ -26,37 +26,27 @@ internal static class RelayCommand
             domain, hosts, tls,
         };
         command.SetExamples("relay set example.test old.example.test", "relay set example.test 192.0.2.1:2525");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(domain);
             Print(terminal, name, await client.PutAsync(
                 PathOf(name), new(arguments.GetRequiredValue(hosts), arguments.GetValue(tls)),
                 RelayJson.Default.RelayRequest, RelayJson.Default.RelayView, cancellationToken));
         });
-        return command;
     }
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var domain = Domain();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows a domain's relay hosts") { domain, json };
         command.SetExamples("relay show example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(domain);
             var view = await client.GetAsync(PathOf(name), RelayJson.Default.RelayView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(view, RelayJson.Default.RelayView);
-                return;
-            }
-
-            Print(terminal, name, view);
+            json.PrintOr(arguments, view, RelayJson.Default.RelayView, () => Print(terminal, name, view));
         });
-        return command;
     }
 
     private static Command Test(Terminal terminal, AdminTarget target)
@@ -64,9 +54,8 @@ internal static class RelayCommand
         var address = new Argument<string>("address") { Description = "An address that the relay host should know" };
         var command = new Command("test", "Asks the relay hosts whether they accept a recipient") { address };
         command.SetExamples("relay test bob@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var text = arguments.GetRequiredValue(address);
             var at = text.LastIndexOf('@');
             var view = await client.PostAsync(
@@ -84,7 +73,6 @@ internal static class RelayCommand
                     "Warning: the host accepts any address, so unknown recipients cannot be refused here.");
             }
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -93,15 +81,13 @@ internal static class RelayCommand
         var force = new Option<bool>("--force") { Description = "Removes the hosts even if mail is waiting for them" };
         var command = new Command("remove", "Refuses a domain's unknown recipients again") { domain, force };
         command.SetExamples("relay remove example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(domain);
             await client.DeleteAsync(
                 PathOf(name) + (arguments.GetValue(force) ? "?force=true" : ""), cancellationToken);
             terminal.Line($"Unknown recipients of {name} are refused.");
         });
-        return command;
     }
 
     private static Argument<string> Domain() => new("domain") { Description = "A hosted domain" };

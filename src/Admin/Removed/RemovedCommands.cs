@@ -17,30 +17,22 @@ internal static class RemovedCommands
     private static Command ListMessages(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("removed", "Lists removed messages that can be restored") { address, json };
         command.SetExamples("mailbox removed ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"mailboxes/{AdminClient.Escape(arguments.GetRequiredValue(address))}/removed";
             var messages = await client.ListAsync(path, RemovedJson.Default.PageRemovedMessageView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(messages, RemovedJson.Default.RemovedMessageView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, messages, RemovedJson.Default.RemovedMessageView, () => terminal.Table(
                 ["Message", "Octets", "Received", "Removed", "Folder"],
                 [.. messages.Select(row => new[]
                 {
                     row.Message, row.Octets.ToString("N0", CultureInfo.InvariantCulture),
                     TimeText.Write(row.Received), TimeText.Write(row.Removed), row.Folder ?? "",
                 })],
-                "There are no removed messages to restore.");
+                "There are no removed messages to restore."));
         });
-        return command;
     }
 
     private static Command RestoreMessages(Terminal terminal, AdminTarget target)
@@ -58,9 +50,8 @@ internal static class RemovedCommands
             address, messages, since,
         };
         command.SetExamples("mailbox restore ann@example.test", "mailbox restore ann@example.test --since 2h");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var mailbox = arguments.GetRequiredValue(address);
             var ids = arguments.GetValue(messages) is { Length: > 0 } named ? named : null;
             var answer = await client.PostAsync(
@@ -70,7 +61,6 @@ internal static class RemovedCommands
             terminal.Line(string.Create(
                 CultureInfo.InvariantCulture, $"{answer.Restored:N0} messages were restored to {mailbox}."));
         });
-        return command;
     }
 
     private static Command RestoreUser(Terminal terminal, AdminTarget target)
@@ -78,38 +68,28 @@ internal static class RemovedCommands
         var address = Address();
         var command = new Command("restore", "Restores a removed user with the mailbox and all settings") { address };
         command.SetExamples("user restore ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             await client.PostAsync($"users/{AdminClient.Escape(user)}/restore", cancellationToken);
             terminal.Line($"User {user} was restored.");
         });
-        return command;
     }
 
     private static Command ListUsers(Terminal terminal, AdminTarget target)
     {
         var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("removed", "Lists removed users who can be restored") { domain, json };
         command.SetExamples("user removed example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/removed-users";
             var users = await client.ListAsync(path, RemovedJson.Default.PageRemovedUserView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(users, RemovedJson.Default.RemovedUserView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, users, RemovedJson.Default.RemovedUserView, () => terminal.Table(
                 ["User", "Removed"], [.. users.Select(row => new[] { row.Address, TimeText.Write(row.Removed) })],
-                "There are no removed users to restore.");
+                "There are no removed users to restore."));
         });
-        return command;
     }
 
     private static Argument<string> Address() => new("address") { Description = "The user's address" };

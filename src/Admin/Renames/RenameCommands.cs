@@ -45,9 +45,8 @@ internal static class RenameCommands
         command.Add(old);
         command.Add(name);
         command.Add(noAlias);
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (before, keepsAlias) = (arguments.GetRequiredValue(old), !arguments.GetValue(noAlias));
             var done = await PostAsync(
                 client, $"{collection}/{AdminClient.Escape(before)}/rename",
@@ -56,7 +55,6 @@ internal static class RenameCommands
             var alias = keepsAlias ? " Mail to the old name still arrives." : "";
             Show(terminal, $"{before} is now {done.Name}.{alias}", done);
         });
-        return command;
     }
 
     private static Command Tenant(Terminal terminal, AdminTarget target)
@@ -65,9 +63,8 @@ internal static class RenameCommands
         var name = new Argument<string>("new-name") { Description = "The new name" };
         var command = new Command("rename", "Renames a tenant") { old, name };
         command.SetExamples("tenant rename 'Example Ltd' 'Example Group'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var before = arguments.GetRequiredValue(old);
             var done = await PostAsync(
                 client, $"tenants/{AdminClient.Escape(before)}/rename",
@@ -75,7 +72,6 @@ internal static class RenameCommands
                 cancellationToken);
             Show(terminal, $"The tenant \"{before}\" is now \"{done.Name}\".", done);
         });
-        return command;
     }
 
     private static Command Move(Terminal terminal, AdminTarget target)
@@ -87,9 +83,8 @@ internal static class RenameCommands
             new Command("move", "Moves a domain with its users and mail to another tenant") { domain, tenant };
         confirmation.AddTo(command);
         command.SetExamples("domain move example.test 'Example Group'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (name, owner) = (arguments.GetRequiredValue(domain), arguments.GetRequiredValue(tenant));
             confirmation.Require(arguments, terminal, $"Give \"{owner}\" the users and all the mail of {name}?");
             var done = await PostAsync(
@@ -97,7 +92,6 @@ internal static class RenameCommands
                 cancellationToken);
             Show(terminal, $"{done.Name} now belongs to the tenant \"{owner}\".", done);
         });
-        return command;
     }
 
     /// <summary>A very large domain takes longer than an ordinary request may.</summary>

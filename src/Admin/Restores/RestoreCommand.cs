@@ -49,9 +49,8 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
             backups,
         };
         command.SetExamples("restores", "restores --backups");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             if (arguments.GetValue(backups))
             {
                 var found = await client.GetAsync("backups", RestoreJson.Default.PageBackupView, cancellationToken);
@@ -77,7 +76,6 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 ],
                 "Nothing has been restored from a backup yet.", "Backup");
         });
-        return command;
     }
 
     private static async Task<RestoreView> FollowAsync(

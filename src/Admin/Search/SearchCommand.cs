@@ -70,30 +70,22 @@ internal static class SearchCommand
     private static Command Totals(Terminal terminal, AdminTarget target)
     {
         var tenant = new Option<string?>("--tenant") { Description = "Counts only this tenant" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("totals", "Counts the tenants, domains, users and messages") { tenant, json };
         command.SetExamples("totals", "totals --tenant 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var totals = await client.GetAsync(
                 new UrlQuery("totals").Add("tenant", arguments.GetValue(tenant)), SearchJson.Default.TotalsView,
                 cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(totals, SearchJson.Default.TotalsView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintOr(arguments, totals, SearchJson.Default.TotalsView, () => terminal.Table(
                 ["Tenants", "Domains", "Users", "Messages", "Storage", "Received this month"],
                 [[
                     Number(totals.Tenants), Number(totals.Domains), Number(totals.Users), Number(totals.Messages),
                     StorageText.Size(totals.Octets), Number(totals.Received),
                 ]],
-                "");
+                ""));
         });
-        return command;
     }
 
     private static string State(bool isSuspended) => isSuspended ? "suspended" : "active";

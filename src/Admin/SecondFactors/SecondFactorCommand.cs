@@ -12,31 +12,23 @@ internal static class SecondFactorCommand
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The user's address" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Lists a user's second factors") { address, json };
         command.SetExamples("second-factor show ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var found = await client.GetAsync(
                 $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/second-factor",
                 SecondFactorJson.Default.SecondFactorsView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(found, SecondFactorJson.Default.SecondFactorsView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintOr(arguments, found, SecondFactorJson.Default.SecondFactorsView, () => terminal.Table(
                 ["Kind", "Name", "Added", "Last used"],
                 [.. found.Factors.Select(row => new[]
                 {
                     row.Kind, row.Name, TimeText.Write(row.Created),
                     row.LastUsed is { } used ? TimeText.Write(used) : "never",
                 })],
-                "The user has no second factor.");
+                "The user has no second factor."));
         });
-        return command;
     }
 
     private static Command Reset(Terminal terminal, AdminTarget target)
@@ -47,16 +39,14 @@ internal static class SecondFactorCommand
         var confirmation = new Confirmation();
         confirmation.AddTo(command);
         command.SetExamples("second-factor reset ann@example.test", "second-factor reset root");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var who = arguments.GetRequiredValue(name);
             var kind = arguments.GetValue(admin) || !who.Contains('@') ? "administrator" : "user";
             confirmation.Require(arguments, terminal, $"Remove all second factors of the {kind} {who}?");
             await client.DeleteAsync($"{kind}s/{AdminClient.Escape(who)}/second-factor", cancellationToken);
             terminal.Line($"The {kind} {who} has no second factor now, and can set one up after logging in.");
         });
-        return command;
     }
 
     private static Command Require(Terminal terminal, AdminTarget target)
@@ -70,9 +60,8 @@ internal static class SecondFactorCommand
         var confirmation = new Confirmation();
         confirmation.AddTo(command);
         command.SetExamples("second-factor require 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (name, isRequired) = (arguments.GetRequiredValue(tenant), !arguments.GetValue(undo));
             if (isRequired)
             {
@@ -88,6 +77,5 @@ internal static class SecondFactorCommand
                 ? $"{name} requires a second factor. Mail clients need app passwords from now on."
                 : $"A second factor is optional for {name}.");
         });
-        return command;
     }
 }

@@ -22,39 +22,29 @@ internal static class SendAsCommand
         var command = new Command("add", "Lets a user use an address in the envelope and in From") { user, sender };
         command.SetExamples(
             "send-as add ann@example.test boss@example.test", "send-as add shop@example.test '*@example.test'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (name, address) = (arguments.GetRequiredValue(user), arguments.GetRequiredValue(sender));
             await client.PutAsync($"{PathOf(name)}/{AdminClient.Escape(address)}", cancellationToken);
             terminal.Line($"{name} may send as {address}.");
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var user = User();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists a user's grants") { user, json };
         command.SetExamples("send-as list ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var grants = await client.ListAsync(
                 PathOf(arguments.GetRequiredValue(user)), SendAsJson.Default.PageSendAsView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(grants, SendAsJson.Default.SendAsView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, grants, SendAsJson.Default.SendAsView, () => terminal.Table(
                 ["Address", "State"],
                 [.. grants.Select(static row => new[] { row.Address, row.IsInEffect ? "in effect" : "not in effect" })],
-                "The user has no grants.");
+                "The user has no grants."));
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -65,13 +55,11 @@ internal static class SendAsCommand
             user, sender,
         };
         command.SetExamples("send-as remove ann@example.test boss@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (name, address) = (arguments.GetRequiredValue(user), arguments.GetRequiredValue(sender));
             await client.DeleteAsync($"{PathOf(name)}/{AdminClient.Escape(address)}", cancellationToken);
             terminal.Line($"The grant of {name} for {address} was removed.");
         });
-        return command;
     }
 }

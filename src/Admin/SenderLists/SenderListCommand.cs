@@ -18,27 +18,19 @@ internal static class SenderListCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists allowed and blocked senders") { json };
         var path = AddOwner(command);
         command.SetExamples("sender list --tenant 'Example Ltd'", "sender list --user ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows =
                 await client.ListAsync(path(arguments), SenderListJson.Default.PageSenderView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, SenderListJson.Default.SenderView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, SenderListJson.Default.SenderView, () => terminal.Table(
                 ["Sender", "Action", "Added"],
                 [.. rows.Select(static row => new[] { row.Sender, row.Action, TimeText.Write(row.Added) })],
-                "The list is empty.");
+                "The list is empty."));
         });
-        return command;
     }
 
     private static Command Add(Terminal terminal, AdminTarget target, string action, string description)

@@ -13,24 +13,15 @@ internal static class SendingCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows the settings in effect, and where each comes from") { json };
         var pathOf = AddSubject(command);
         command.SetExamples("sending show", "sending show --user ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var view = await client.GetAsync(pathOf(arguments), SendingJson.Default.SendingView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(view, SendingJson.Default.SendingView);
-            }
-            else
-            {
-                Print(terminal, view);
-            }
+            json.PrintOr(arguments, view, SendingJson.Default.SendingView, () => Print(terminal, view));
         });
-        return command;
     }
 
     private static Command Set(Terminal terminal, AdminTarget target)
@@ -61,35 +52,26 @@ internal static class SendingCommand
             "sending set --tenant acme --pool acme --tenant-per-day 50000",
             "sending set --destination example.net --destination-per-minute 60",
             "sending set --forward-pool forwards --hide-client-address on");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = pathOf(arguments);
             await client.SendAsync(
                 HttpMethod.Patch, path, SendingChange.From(setting => arguments.GetValue(options[setting])),
                 SendingJson.Default.SendingChange, cancellationToken);
             Print(terminal, await client.GetAsync(path, SendingJson.Default.SendingView, cancellationToken));
         });
-        return command;
     }
 
     private static Command Destinations(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("destinations", "Lists the remote domains that have limits of their own") { json };
         command.SetExamples("sending destinations");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = await client.ListAsync(
                 "sending/destinations", SendingJson.Default.PageDestinationView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, SendingJson.Default.DestinationView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, SendingJson.Default.DestinationView, () => terminal.Table(
                 ["Destination", "Messages per minute", "Connections"],
                 [
                     .. rows.Select(static row => new[]
@@ -98,9 +80,8 @@ internal static class SendingCommand
                         row.Connections ?? SendingText.Inherit,
                     }),
                 ],
-                "No destination has limits of its own.");
+                "No destination has limits of its own."));
         });
-        return command;
     }
 
     /// <summary>Adds the options that say whose settings are meant, and returns a function for their route.</summary>

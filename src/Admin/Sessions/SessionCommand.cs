@@ -13,15 +13,14 @@ internal static class SessionCommand
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var address = Address();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("sessions", "Lists a user's SMTP, POP3 and IMAP sessions on all nodes")
         {
             address, json,
         };
         command.SetExamples("user sessions ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var found = await client.GetAsync(
                 PathOf(arguments.GetRequiredValue(address)), SessionJson.Default.SessionsView, cancellationToken);
             if (arguments.GetValue(json))
@@ -50,7 +49,6 @@ internal static class SessionCommand
                 terminal.Error.WriteLine($"Warning: {Silence(found)}");
             }
         });
-        return command;
     }
 
     private static Command End(Terminal terminal, AdminTarget target)
@@ -59,9 +57,8 @@ internal static class SessionCommand
         var id = new Option<string?>("--id") { Description = "Ends only this session, as 'user sessions' lists it" };
         var command = new Command("end-sessions", "Ends a user's sessions on all nodes") { address, id };
         command.SetExamples("user end-sessions ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = PathOf(arguments.GetRequiredValue(address)) + arguments.GetValue(id) switch
             {
                 null => "",
@@ -83,7 +80,6 @@ internal static class SessionCommand
                 throw new CommandException(ExitCode.Refused, Silence(ended));
             }
         });
-        return command;
     }
 
     private static string PathOf(string address) => $"users/{AdminClient.Escape(address)}/sessions";

@@ -60,9 +60,8 @@ internal static class TenantCommand
             Name, storage, users, dmarc, index,
         };
         command.SetExamples("tenant add 'Example Ltd' --total-storage 50G --max-users 20");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             await client.SendAsync(
                 HttpMethod.Post, "tenants",
@@ -72,44 +71,34 @@ internal static class TenantCommand
                 TenantJson.Default.NewTenant, cancellationToken);
             terminal.Line($"Tenant {name} was added.");
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the tenants") { json };
         command.SetExamples("tenant list");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var tenants = await client.ListAsync("tenants", TenantJson.Default.PageTenantView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(tenants, TenantJson.Default.TenantView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, tenants, TenantJson.Default.TenantView, () => terminal.Table(
                 ["Tenant", "State", "Domains", "Total storage", "User limit", "DMARC"],
                 [.. tenants.Select(row => new[]
                 {
                     row.Name, State(row), row.Domains.ToString(CultureInfo.InvariantCulture), Storage(row), Users(row),
                     row.Dmarc,
                 })],
-                "There is no tenant yet.");
+                "There is no tenant yet."));
         });
-        return command;
     }
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows a tenant with its limits, usage and domains") { Name, json };
         command.SetExamples("tenant show 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             var tenant = await client.GetAsync(Path(name), TenantJson.Default.TenantView, cancellationToken);
             if (arguments.GetValue(json))
@@ -132,7 +121,6 @@ internal static class TenantCommand
                 .. domains.Select(row => new[] { "", row.Name }),
             ], "");
         });
-        return command;
     }
 
     private static Command Set(Terminal terminal, AdminTarget target)
@@ -152,9 +140,8 @@ internal static class TenantCommand
             }
         });
         command.SetExamples("tenant set 'Example Ltd' --max-users 30", "tenant set 'Example Ltd' --dmarc refuse");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             await client.SendAsync(
                 HttpMethod.Patch, Path(name),
@@ -164,7 +151,6 @@ internal static class TenantCommand
                 TenantJson.Default.TenantChange, cancellationToken);
             terminal.Line($"The settings of {name} were changed.");
         });
-        return command;
     }
 
     private static Command Suspend(Terminal terminal, AdminTarget target) => SetSuspended(
@@ -180,30 +166,26 @@ internal static class TenantCommand
     {
         var command = new Command(verb, description) { Name };
         command.SetExamples($"tenant {verb} 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             await client.SendAsync(
                 HttpMethod.Patch, Path(name), new TenantChange(isSuspended), TenantJson.Default.TenantChange,
                 cancellationToken);
             terminal.Line($"Tenant {name} {done}");
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var command = new Command("remove", "Removes a tenant that has no domains") { Name };
         command.SetExamples("tenant remove 'Example Ltd'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var name = arguments.GetRequiredValue(Name);
             await client.DeleteAsync(Path(name), cancellationToken);
             terminal.Line($"Tenant {name} was removed.");
         });
-        return command;
     }
 
     private static string Path(string name) => $"tenants/{AdminClient.Escape(name)}";

@@ -34,7 +34,7 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
     }
 
     public Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).SelectAsync(found => View(found));
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).SelectAsync(View);
 
     public async Task<Outcome<TenantView>> AddAsync(
         Caller caller, NewTenant tenant, CancellationToken cancellationToken)

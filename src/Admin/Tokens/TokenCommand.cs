@@ -27,7 +27,7 @@ internal static class TokenCommand
         {
             Description = $"{RoleText.Forms}. Default: tenant-admin with --tenant, else host-admin",
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command =
             new Command("add", "Creates a token and prints it once") { name, tenant, scope, expires, role, json };
         command.SetExamples("token add billing", "token add reports --tenant 'Example Ltd' --scope read --expires 90d");
@@ -57,31 +57,23 @@ internal static class TokenCommand
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var tenant = new Option<string?>("--tenant") { Description = "Lists only the tokens of this tenant" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the tokens and when each was last used") { tenant, json };
         command.SetExamples("token list");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = await client.ListAsync(
                 new UrlQuery("tokens").Add("tenant", arguments.GetValue(tenant)).ToString(),
                 TokenJson.Default.PageTokenView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, TokenJson.Default.TokenView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, rows, TokenJson.Default.TokenView, () => terminal.Table(
                 ["Name", "Role", "Tenant", "Scope", "Expires", "Last used", "Created by"],
                 [.. rows.Select(row => new[]
                 {
                     row.Name, row.Role, row.Tenant ?? "-", row.Scope, Write(row.Expires), Write(row.LastUsed),
                     row.CreatedBy,
                 })],
-                "There are no tokens. Create one with \"mailcluster token add NAME\".", "Created by", "Role");
+                "There are no tokens. Create one with \"mailcluster token add NAME\".", "Created by", "Role"));
         });
-        return command;
     }
 
     private static Command Revoke(Terminal terminal, AdminTarget target)
@@ -90,9 +82,8 @@ internal static class TokenCommand
         var tenant = new Option<string?>("--tenant") { Description = "The tenant, if several have this name" };
         var command = new Command("revoke", "Revokes a token on all nodes") { name, tenant };
         command.SetExamples("token revoke billing");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var token = arguments.GetRequiredValue(name);
             await client.DeleteAsync(
                 new UrlQuery($"tokens/{AdminClient.Escape(token)}").Add("tenant", arguments.GetValue(tenant))
@@ -100,7 +91,6 @@ internal static class TokenCommand
                 cancellationToken);
             terminal.Line($"The token {token} was revoked.");
         });
-        return command;
     }
 
     private static DateTimeOffset? Expiry(string? text) =>

@@ -20,28 +20,20 @@ internal static class ReportCommand
                 result.AddError($"--day takes a date such as 2026-12-18, not \"{token.Value}\".");
             }
         });
-        var json = new Option<bool>("--json") { Description = "Prints a JSON object" };
+        var json = JsonOption.ForObject(terminal);
         var command = new Command(
             "report", "Summarizes one day: mail counts and the most frequent refusals, senders and recipients")
         {
             daily, day, json,
         };
         command.SetExamples("report --daily");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var report = await client.GetAsync(
                 new UrlQuery("reports/daily").Add("day", arguments.GetValue(day)), TraceJson.Default.ReportView,
                 cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(report, TraceJson.Default.ReportView);
-                return;
-            }
-
-            Show(terminal, report);
+            json.PrintOr(arguments, report, TraceJson.Default.ReportView, () => Show(terminal, report));
         });
-        return command;
     }
 
     private static void Show(Terminal terminal, ReportView report)

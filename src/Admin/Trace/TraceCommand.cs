@@ -38,7 +38,7 @@ internal static class TraceCommand
         var since = TimeText.Option("--since", "Starts at this time");
         var until = TimeText.Option("--until", "Stops before this time");
         var limit = Limit();
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var csv = new Option<bool>("--csv") { Description = "Prints CSV with a header row" };
         var command = new Command(
             "trace", "Shows what happened to messages and logins, on all nodes")
@@ -48,9 +48,8 @@ internal static class TraceCommand
         command.SetExamples(
             "trace --id 1A2B", "trace --message-id '<20261218.1@example.test>'",
             "trace --address ann@example.test --since 2h");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var (from, to) = (TimeText.Value(arguments, since), TimeText.Value(arguments, until));
             WarnOfEmptyRange(terminal, from, to);
             var query = new UrlQuery("trace")
@@ -73,7 +72,6 @@ internal static class TraceCommand
             var isOneMessage = (arguments.GetValue(id) ?? arguments.GetValue(messageId)) is not null;
             return events.Count == 0 && isOneMessage ? ExitCode.Refused : ExitCode.Done;
         });
-        return command;
     }
 
     private static Option<int> Limit()

@@ -19,7 +19,7 @@ internal static class UsageCommand
         {
             Description = "The month of the traffic counts, such as 2026-12 (UTC). Default: this month",
         };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var csv = new Option<bool>("--csv") { Description = "Prints CSV with a header row" };
         var command = new Command(
             "usage", "Lists users, messages, storage and traffic by tenant, domain or user")
@@ -34,9 +34,8 @@ internal static class UsageCommand
             }
         });
         command.SetExamples("usage", "usage --domain example.test --month 2026-11 --csv > november.csv");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var rows = await ReadAsync(
                 client,
                 new UrlQuery("usage").Add("tenant", arguments.GetValue(tenant))
@@ -44,7 +43,6 @@ internal static class UsageCommand
                 cancellationToken);
             Show(terminal, rows, arguments.GetValue(json), arguments.GetValue(csv));
         });
-        return command;
     }
 
     public static async Task<List<UsageView>> ReadAsync(

@@ -23,9 +23,8 @@ internal static class UserCommand
         command.SetExamples(
             "user add ann@example.test",
             "user add ann@example.test --hash '{SSHA256}zaG8JiQaY9LKITN2n/5UfepX45iWBnBaCyAVlEzGk+LCque3'");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             if (password.HashOf(arguments) is { } hash)
             {
@@ -41,32 +40,23 @@ internal static class UserCommand
                 HttpMethod.Post, "users", new NewUser(user, text), UserJson.Default.NewUser, cancellationToken);
             terminal.Line(isGenerated ? $"User {user} was added with the password {text}" : $"User {user} was added.");
         });
-        return command;
     }
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
         var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the users of a domain") { domain, json };
         command.SetExamples("user list example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/users";
             var users = await client.ListAsync(path, UserJson.Default.PageUserView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(users, UserJson.Default.UserView);
-                return;
-            }
-
-            terminal.Table(
+            json.PrintListOr(arguments, users, UserJson.Default.UserView, () => terminal.Table(
                 ["User", "State"],
                 [.. users.Select(row => new[] { row.Address, State(row) })],
-                "The domain has no users.");
+                "The domain has no users."));
         });
-        return command;
     }
 
     /// <summary>
@@ -89,9 +79,8 @@ internal static class UserCommand
         command.SetExamples(
             "user passwd ann@example.test",
             "user passwd ann@example.test --password-stdin < password.txt");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var hash = password.HashOf(arguments);
             var (text, isGenerated) = hash is null ? password.Read(arguments, terminal) : (null, false);
@@ -100,7 +89,6 @@ internal static class UserCommand
                 UserJson.Default.NewPassword, cancellationToken);
             terminal.Line(isGenerated ? $"The password of {user} is now {text}" : $"The password of {user} was set.");
         });
-        return command;
     }
 
     private static Command Suspend(Terminal terminal, AdminTarget target)
@@ -109,9 +97,8 @@ internal static class UserCommand
         var undo = new Option<bool>("--undo") { Description = "Lets the user log in again" };
         var command = new Command("suspend", "Suspends a user; the stored mail is kept") { address, undo };
         command.SetExamples("user suspend ann@example.test", "user suspend ann@example.test --undo");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             var suspended = !arguments.GetValue(undo);
             await client.SendAsync(
@@ -119,7 +106,6 @@ internal static class UserCommand
                 UserJson.Default.Suspension, cancellationToken);
             terminal.Line(suspended ? $"User {user} is suspended." : $"User {user} can log in again.");
         });
-        return command;
     }
 
     private static Command Remove(Terminal terminal, AdminTarget target)
@@ -131,9 +117,8 @@ internal static class UserCommand
             "remove", "Removes a user with the mailbox; 'user restore' can undo this for a limited time") { address, forGood };
         confirmation.AddTo(command);
         command.SetExamples("user remove ann@example.test");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var user = arguments.GetRequiredValue(address);
             if (confirmation.IsAsked(arguments, terminal))
             {
@@ -155,6 +140,5 @@ internal static class UserCommand
                 terminal.Error.WriteLine($"Mail for {user} is no longer forwarded to {string.Join(", ", targets)}.");
             }
         });
-        return command;
     }
 }

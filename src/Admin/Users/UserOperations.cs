@@ -23,7 +23,7 @@ internal sealed class UserOperations(
 
     public Task<Outcome<UserView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(found => View(found));
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(View);
 
     public async Task<Outcome<UserView>> AddAsync(Caller caller, NewUser user, CancellationToken cancellationToken)
     {

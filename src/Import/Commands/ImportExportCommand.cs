@@ -29,9 +29,8 @@ internal static class ImportExportCommand
         };
         target.AddTo(command);
         command.SetExamples("import export /backup/example");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var root = arguments.GetRequiredValue(path);
             try
             {
@@ -48,7 +47,6 @@ internal static class ImportExportCommand
                 throw new CommandException(ExitCode.NoInput, SourceFiles.Visible($"{root}: {fault.Message}"));
             }
         });
-        return command;
     }
 
     private static ExportSummary ReadSummary(string root)
