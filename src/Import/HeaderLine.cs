@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Mime;
 using MimeKit;
 
 namespace MailCluster.Import;
@@ -10,26 +11,10 @@ internal static class HeaderLine
         Enum.GetValues<HeaderId>().Where(id => id != HeaderId.Unknown).Select(id => id.ToHeaderName()),
         StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// Returns the name of a header field (RFC 5322 §2.2), or an empty span if the line is not a field.
-    /// </summary>
-    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line)
-    {
-        var colon = line.IndexOf((byte)':');
-        if (colon <= 0)
-        {
-            return [];
-        }
-
-        // The obsolete syntax allows white space before the colon (RFC 5322 §4.5.8).
-        var name = line[..colon].TrimEnd(" \t"u8);
-        return name.ContainsAnyExceptInRange((byte)'!', (byte)'~') ? [] : name;
-    }
-
     /// <summary>True for a known mail header field or an X- field, and false for other text with a colon.</summary>
     public static bool IsOfMail(ReadOnlySpan<byte> line)
     {
-        var name = NameOf(line);
+        var name = HeaderSection.NameOf(line);
         return name.StartsWith("X-"u8) || NamesOfMail.Contains(Encoding.ASCII.GetString(name));
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Import;
 
@@ -52,7 +53,7 @@ internal static class MboxFields
             at += line.Length;
 
             // A line that starts with white space continues the previous field (RFC 5322 §2.2.3).
-            name = line[0] is (byte)' ' or (byte)'\t' ? name : Encoding.ASCII.GetString(HeaderLine.NameOf(line));
+            name = line[0] is (byte)' ' or (byte)'\t' ? name : Encoding.ASCII.GetString(HeaderSection.NameOf(line));
             output.Write(change(name, line));
             var textLength = line.AsSpan().TrimEnd("\r\n"u8).Length;
             if (Changing.Contains(name) && line[textLength - 1] == ' ')

@@ -4,6 +4,7 @@ using System.Text;
 using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Mime;
 using MimeKit.Utils;
 
 namespace MailCluster.Import;
@@ -50,7 +51,7 @@ internal sealed class MboxHeader
     /// <param name="line">A header line without its line ending.</param>
     public void Take(ReadOnlySpan<byte> line)
     {
-        var name = HeaderLine.NameOf(line);
+        var name = HeaderSection.NameOf(line);
         _isInKeywords = name.IsEmpty ? _isInKeywords : Ascii.EqualsIgnoreCase(name, "X-Keywords"u8);
         if (_isInKeywords)
         {

@@ -1,3 +1,5 @@
+using MailCluster.Shared.Mime;
+
 namespace MailCluster.Import;
 
 /// <summary>
@@ -103,7 +105,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
 
     /// <summary>True if the next line is a header field or another "From " line.</summary>
     private bool IsFieldNext() =>
-        _lines.Next is { } next && (!HeaderLine.NameOf(next.Text).IsEmpty || HeaderLine.IsOldFrom(next.Text));
+        _lines.Next is { } next && (!HeaderSection.NameOf(next.Text).IsEmpty || HeaderLine.IsOldFrom(next.Text));
 
     private bool BeginsMessage(MboxLine line, bool isBehindBlank)
     {

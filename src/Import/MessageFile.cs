@@ -1,4 +1,5 @@
 using MailCluster.Admin.Uploads;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Import;
 
@@ -73,7 +74,7 @@ internal static class MessageFile
         }
 
         // If no header follows, the "From " lines are part of the text.
-        return !HeaderLine.NameOf(beginning[at..]).IsEmpty ? at
+        return !HeaderSection.NameOf(beginning[at..]).IsEmpty ? at
             : !IsBinary(beginning) ? form.MarkOctets
             : throw new SourceFault("The file is not a message: it begins with binary data.");
     }

@@ -14,27 +14,14 @@ internal static class HeaderChoice
     public static byte[] Of(ReadOnlySpan<byte> header, ImmutableArray<string> names, bool isWanted)
     {
         var output = new ArrayBufferWriter<byte>(256);
-        var isChosen = false;
         header = HeaderSection.WithoutByteOrderMark(header);
-        while (!header.IsEmpty)
+        for (; HeaderSection.FieldLength(header) is > 0 and var length; header = header[length..])
         {
-            var end = header.IndexOf((byte)'\n');
-            var line = end < 0 ? header : header[..(end + 1)];
-            header = header[line.Length..];
-            if (line.StartsWith("\r\n"u8))
+            var field = header[..length];
+            if (field[0] is not ((byte)' ' or (byte)'\t')
+                && Contains(names, HeaderSection.RawNameOf(field)) == isWanted)
             {
-                break;
-            }
-
-            if (line[0] is not ((byte)' ' or (byte)'\t'))
-            {
-                var colon = line.IndexOf((byte)':');
-                isChosen = Contains(names, colon < 0 ? default : line[..colon].TrimEnd(" \t"u8)) == isWanted;
-            }
-
-            if (isChosen)
-            {
-                output.Write(line);
+                output.Write(field);
             }
         }
 

@@ -37,7 +37,7 @@ internal static class HeaderText
     /// <summary>Returns the raw value of each field with that name.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> RawValues(ReadOnlyMemory<byte> header, string name)
     {
-        for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
+        for (var rest = header; HeaderSection.FieldLength(rest.Span) is > 0 and var length; rest = rest[length..])
         {
             if (TryFindValue(rest.Span[..length], name, out var start))
             {
@@ -50,7 +50,7 @@ internal static class HeaderText
     public static string All(ReadOnlyMemory<byte> header, Func<string?> findHint)
     {
         var text = new StringBuilder(header.Length);
-        for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
+        for (var rest = header; HeaderSection.FieldLength(rest.Span) is > 0 and var length; rest = rest[length..])
         {
             text.Append(Decode(rest.Span[..length], findHint)).Append('\n');
         }
@@ -61,36 +61,18 @@ internal static class HeaderText
     /// <summary>The decoded value of every field.</summary>
     public static IEnumerable<string> AllValues(ReadOnlyMemory<byte> header, Func<string?> findHint)
     {
-        for (var rest = header; NextField(rest.Span) is > 0 and var length; rest = rest[length..])
+        for (var rest = header; HeaderSection.FieldLength(rest.Span) is > 0 and var length; rest = rest[length..])
         {
             var field = rest[..length];
             yield return Decode(field.Span[(field.Span.IndexOf((byte)':') + 1)..], findHint);
         }
     }
 
-    /// <summary>Returns the length of the first field including its folded lines, or 0 if no field is left.</summary>
-    private static int NextField(ReadOnlySpan<byte> header)
-    {
-        if (header.IsEmpty || header.StartsWith("\r\n"u8))
-        {
-            return 0;
-        }
-
-        var length = 0;
-        do
-        {
-            var end = header[length..].IndexOf((byte)'\n');
-            length = end < 0 ? header.Length : length + end + 1;
-        }
-        while (length < header.Length && header[length] is (byte)' ' or (byte)'\t');
-        return length;
-    }
-
     private static bool TryFindValue(ReadOnlySpan<byte> field, string name, out int start)
     {
         start = field.IndexOf((byte)':') + 1;
         return start > 0
-            && Ascii.EqualsIgnoreCase(HeaderSection.WithoutByteOrderMark(field[..(start - 1)]).TrimEnd(" \t"u8), name);
+            && Ascii.EqualsIgnoreCase(HeaderSection.WithoutByteOrderMark(HeaderSection.RawNameOf(field)), name);
     }
 
     private static string Decode(ReadOnlySpan<byte> octets, Func<string?> findHint)

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 
@@ -73,8 +74,7 @@ internal sealed record FilteredMessage(
     }
 
     /// <summary>Returns whether the bytes include the empty line that ends the header.</summary>
-    public static bool HasHeader(ReadOnlySpan<byte> beginning) =>
-        beginning.IndexOf("\n\r\n"u8) >= 0 || beginning.IndexOf("\n\n"u8) >= 0;
+    public static bool HasHeader(ReadOnlySpan<byte> beginning) => HeaderSection.Length(beginning) >= 0;
 
     /// <exception cref="StoreUnavailableException">The body cannot be read, or is too short.</exception>
     public static async ValueTask FillAsync(IBodyStore bodies, BodyId body, long offset, Memory<byte> destination)

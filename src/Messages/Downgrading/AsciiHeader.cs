@@ -3,7 +3,6 @@ using System.Collections.Frozen;
 using System.Text;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
-using MailCluster.Shared.Wire;
 using MimeKit.Utils;
 
 namespace MailCluster.Messages.Downgrading;
@@ -52,9 +51,8 @@ internal static class AsciiHeader
         var output = new ArrayBufferWriter<byte>(header.Length + 256);
         var findHint = CharsetHints.OfHeader(header.ToArray());
         header = HeaderSection.WithoutByteOrderMark(header);
-        while (!header.IsEmpty)
+        while (HeaderSection.FieldLength(header) is > 0 and var length)
         {
-            var length = FieldLength(header);
             var field = header[..length];
             header = header[length..];
             if (Ascii.IsValid(field))
@@ -67,21 +65,8 @@ internal static class AsciiHeader
             }
         }
 
+        WriteLines(output, header);
         return output.WrittenSpan.ToArray();
-    }
-
-    /// <summary>Returns the length of the first field with its folded lines.</summary>
-    private static int FieldLength(ReadOnlySpan<byte> header)
-    {
-        var length = 0;
-        do
-        {
-            var lineFeed = header[length..].IndexOf((byte)'\n');
-            length = lineFeed < 0 ? header.Length : length + lineFeed + 1;
-        }
-        while (length < header.Length && header[length] is (byte)' ' or (byte)'\t');
-
-        return length;
     }
 
     private static void WriteLines(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> field)
@@ -98,8 +83,8 @@ internal static class AsciiHeader
     private static void Write(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> field, Func<string?> findHint)
     {
         var colon = field.IndexOf((byte)':');
-        var written = field[..Math.Max(colon, 0)].TrimEnd(" \t"u8);
-        if (written.IsEmpty || written.ContainsAnyExcept(AsciiSets.FieldName))
+        var written = HeaderSection.NameOf(field);
+        if (written.IsEmpty)
         {
             // The line is not a valid field. Encode it as plain text and keep it.
             WriteFolded(output, Text(FieldText.Unfold(field), findHint));

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using MailCluster.Shared.Mime;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Remote.Signing;
@@ -85,8 +86,7 @@ internal sealed class MessageHeader
     /// </summary>
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line)
     {
-        var colon = line.IndexOf((byte)':');
-        var name = colon < 0 ? [] : line[..colon].TrimEnd(" \t"u8);
+        var name = HeaderSection.RawNameOf(line);
         foreach (var octet in name)
         {
             // UTF-8 in field names violates RFC 6532 §3.2 but occurs in real mail.

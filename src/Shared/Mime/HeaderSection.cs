@@ -1,8 +1,9 @@
 namespace MailCluster.Shared.Mime;
 
 /// <summary>
-/// Finds the header of a stored message. It ends at the first empty line (RFC 5322 §2.1), even if some of its lines are
-/// not fields. <see cref="HeaderScanner"/> is stricter, because it decides where to repair a message in transit.
+/// Finds the header of a stored message and splits it into fields. The header ends at the first empty line
+/// (RFC 5322 §2.1), even if some of its lines are not fields. <see cref="HeaderScanner"/> is stricter, because it
+/// decides where to repair a message in transit.
 /// </summary>
 internal static class HeaderSection
 {
@@ -57,10 +58,20 @@ internal static class HeaderSection
         return -1;
     }
 
-    private static bool IsEmptyLine(ReadOnlySpan<byte> text) => text.StartsWith("\r\n"u8) || text.StartsWith("\n"u8);
+    /// <summary>
+    /// Returns the length of the next field or stray line with its folded lines, or 0 at the end of the header.
+    /// </summary>
+    public static int FieldLength(ReadOnlySpan<byte> rest) => IsEmptyLine(rest) ? 0 : FoldedField.Length(rest);
+
+    /// <summary>Like <see cref="NameOf"/>, but also returns a name with characters that RFC 5322 forbids.</summary>
+    public static ReadOnlySpan<byte> RawNameOf(ReadOnlySpan<byte> field) =>
+        field[..Math.Max(field.IndexOf((byte)':'), 0)].TrimEnd(" \t"u8);
 
     /// <summary>Returns the name of the field that begins here; empty if the line is not a field.</summary>
-    private static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line) =>
+    /// <remarks>The obsolete white space before the colon is accepted (RFC 5322 §4.5).</remarks>
+    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> line) =>
         line.IndexOfAnyExcept(Wire.AsciiSets.FieldName) is > 0 and var length
             && line[length..].TrimStart(" \t"u8).StartsWith(":"u8) ? line[..length] : [];
+
+    private static bool IsEmptyLine(ReadOnlySpan<byte> text) => text.StartsWith("\r\n"u8) || text.StartsWith("\n"u8);
 }

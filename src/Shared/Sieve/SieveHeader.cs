@@ -53,18 +53,10 @@ internal sealed class SieveHeader
     public static SieveHeader Parse(ReadOnlySpan<byte> message, Func<string, string> decode)
     {
         var fields = ImmutableArray.CreateBuilder<SieveField>();
-        while (!message.IsEmpty && !message.StartsWith("\r\n"u8) && message[0] != '\n')
+        while (HeaderSection.FieldLength(message) is > 0 and var length)
         {
-            var length = 0;
-            do
-            {
-                length = message[length..].IndexOf((byte)'\n') is >= 0 and var end ? length + end + 1 : message.Length;
-            }
-            while (length < message.Length && message[length] is (byte)' ' or (byte)'\t');
-
-            var lines = Encoding.Latin1.GetString(message[..length]);
-            var name = lines.AsSpan(0, Math.Max(lines.IndexOf(':'), 0)).TrimEnd(" \t");
-            fields.Add(new(IsFieldName(name) ? name.ToString() : "", lines, decode));
+            var name = Encoding.Latin1.GetString(HeaderSection.NameOf(message));
+            fields.Add(new(name, Encoding.Latin1.GetString(message[..length]), decode));
             message = message[length..];
         }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Shared.Tracing;
 
@@ -22,31 +23,17 @@ internal static class MessageIdText
     /// <param name="message">The start of the message. Lines end in CRLF or LF.</param>
     public static string FromMessage(ReadOnlySpan<byte> message)
     {
-        var name = "Message-ID"u8;
-        while (message is not ([] or [(byte)'\n', ..] or [(byte)'\r', (byte)'\n', ..]))
+        for (; HeaderSection.FieldLength(message) is > 0 and var length; message = message[length..])
         {
-            // The obsolete syntax allows white space before the colon (RFC 5322 §4.5.4).
-            if (message.Length > name.Length && Ascii.EqualsIgnoreCase(message[..name.Length], name)
-                && message[name.Length..].TrimStart(" \t"u8) is [(byte)':', .. var rest])
+            if (Ascii.EqualsIgnoreCase(HeaderSection.NameOf(message), "Message-ID"u8))
             {
-                var value = rest[..Math.Min(rest.Length, ValueOctetsMax)];
-                var end = LineLength(value);
-                while (value[end..] is [(byte)' ' or (byte)'\t', ..])
-                {
-                    end += LineLength(value[end..]);
-                }
-
-                return Normalize(Encoding.UTF8.GetString(value[..end]));
+                var value = message[(message.IndexOf((byte)':') + 1)..length];
+                return Normalize(Encoding.UTF8.GetString(value[..Math.Min(value.Length, ValueOctetsMax)]));
             }
-
-            message = message[LineLength(message)..];
         }
 
         return "";
     }
-
-    private static int LineLength(ReadOnlySpan<byte> text) =>
-        text.IndexOf((byte)'\n') is >= 0 and var end ? end + 1 : text.Length;
 
     /// <summary>
     /// Removes the brackets, the comments outside them, and folding. Truncates the id to fit a trace event.

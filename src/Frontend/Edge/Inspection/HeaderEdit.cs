@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using MailCluster.Shared.Mime;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
@@ -25,17 +26,17 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
         var header = new List<byte>(head.Length);
         var at = 0;
         var counts = changes.Select(change => Folded(change.Name)).Distinct().ToDictionary(name => name, _ => 0);
-        while (open.Count > 0 && !IsEnd(head[at..]))
+        while (open.Count > 0 && HeaderSection.FieldLength(head[at..]) is > 0 and var length)
         {
-            var length = FieldLength(head[at..], isWhole);
-            if (length < 0)
+            // Only the next line shows whether the field continues.
+            if (!isWhole && at + length == head.Length)
             {
                 return null;
             }
 
             var field = head.Slice(at, length);
             at += length;
-            var name = Folded(NameOf(field));
+            var name = Folded(Encoding.Latin1.GetString(HeaderSection.RawNameOf(field)));
             if (counts.TryGetValue(name, out var count))
             {
                 counts[name] = ++count;
@@ -64,37 +65,6 @@ internal sealed class HeaderEdit(ImmutableArray<HeaderField> fields, ImmutableAr
         }
 
         return [.. before, .. header, .. head[at..]];
-    }
-
-    /// <summary>True at the empty line that ends the header. Some clients use a bare LF instead of CRLF.</summary>
-    private static bool IsEnd(ReadOnlySpan<byte> rest) =>
-        rest.IsEmpty || rest.StartsWith("\r\n"u8) || rest.StartsWith("\n"u8);
-
-    /// <summary>
-    /// Returns a field's length with its folded lines and final line end, or -1 if it may be incomplete.
-    /// </summary>
-    private static int FieldLength(ReadOnlySpan<byte> rest, bool isWhole)
-    {
-        var length = 0;
-        do
-        {
-            var end = rest[length..].IndexOf((byte)'\n');
-            if (end < 0 || length + end + 1 == rest.Length)
-            {
-                // Only the next line shows whether the field continues.
-                return isWhole ? rest.Length : -1;
-            }
-
-            length += end + 1;
-        }
-        while (rest[length] is (byte)' ' or (byte)'\t');
-        return length;
-    }
-
-    private static string NameOf(ReadOnlySpan<byte> field)
-    {
-        var colon = field.IndexOf((byte)':');
-        return colon < 0 ? "" : Encoding.Latin1.GetString(field[..colon].TrimEnd(" \t"u8));
     }
 
     private static string Folded(string name) => name.ToUpperInvariant();
