@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
@@ -225,17 +226,59 @@ public sealed class AccountDirectory : IDisposable
 
     /// <summary>Returns the alias and the user that the mail for a name goes to first.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<(AliasRecord? Alias, AccountRecord? Account)> FindEntryAsync(
+    private async ValueTask<(AliasRecord? Alias, AccountRecord? Account)> FindEntryAsync(
         AddressName name, CancellationToken cancellationToken)
     {
         var (alias, account) = await FindRecipientAsync(name, cancellationToken);
         return (alias, account);
     }
 
-    internal AliasExpansion NewExpansion(TenantId tenant) =>
+    private AliasExpansion NewExpansion(TenantId tenant) =>
         new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax);
 
     public void Dispose() => _store.Changed -= Drop;
+
+    /// <summary>
+    /// Decides which addresses are a user's own: the login address with or without a tag, and the aliases of the user's
+    /// tenant that lead to it. Forwarding and the aliases of other tenants neither give nor take that right
+    /// (invariant I12).
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> IsOwnAsync(SmtpPath address, SaslIdentity user, CancellationToken cancellationToken)
+    {
+        if (!AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name))
+        {
+            return false;
+        }
+
+        AliasExpansion? expansion = null;
+        var depth = 0;
+        while (true)
+        {
+            if (await FindTenantAsync(name.Domain, cancellationToken) is { } tenant)
+            {
+                var (alias, account) = await FindEntryAsync(name, cancellationToken);
+                if (account?.Id == user.Account)
+                {
+                    return true;
+                }
+
+                // An alias with the name of a user is that user's forwarding.
+                if (account is null && alias is not null && tenant == user.Tenant)
+                {
+                    expansion ??= NewExpansion(user.Tenant);
+                    expansion.Follow(name, name.LocalPart, alias, depth, null, default);
+                }
+            }
+
+            if (expansion is null || !expansion.TryNext(out var next))
+            {
+                return false;
+            }
+
+            (name, depth) = (next.Name, next.Depth);
+        }
+    }
 
     /// <param name="spelling">The local part before it was folded, which a wildcard alias passes on.</param>
     private async ValueTask<RecipientVerdict> ResolveAsync(

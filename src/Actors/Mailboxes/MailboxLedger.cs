@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Collections;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -357,6 +358,54 @@ internal sealed class MailboxLedger(
         }
 
         _copy = null;
+    }
+
+    /// <summary>Decides whether a loaded mailbox handles a request now or later.</summary>
+    /// <param name="waitsForQuiet">
+    /// True if a load is due as soon as the pending writes have ended, so new writes must wait.
+    /// </param>
+    /// <returns>False if the request needs a full load. It is then neither answered nor stashed.</returns>
+    public bool TryHandle(
+        MailboxProtocol.IRequest request, IActorRef asker, bool waitsForQuiet,
+        MailboxStash stash, DateTimeOffset now)
+    {
+        switch (request)
+        {
+            case Deliver deliver when waitsForQuiet || CollidesWithCopy(deliver):
+            case MailboxProtocol.Remove or MailboxProtocol.Change when waitsForQuiet || IsCopying:
+            case CollectionProtocol.Commit when waitsForQuiet || IsHeld:
+                stash.PutAside(request, asker);
+                break;
+            case MailboxProtocol.TakeSnapshot or MailboxProtocol.Remove or MailboxProtocol.Show
+                when !IsInboxListed:
+                return false;
+            case Mailboxes.Deliver or MailboxProtocol.Remove or MailboxProtocol.Change when IsHeld:
+            case MailboxProtocol.TakeSnapshot when IsOutOfOrder:
+                stash.StashOrRefuse(request, asker);
+                break;
+            case Deliver deliver:
+                Deliver(deliver, now);
+                break;
+            case MailboxProtocol.Prepare:
+                asker.Answer(new MailboxProtocol.Prepared(MailboxReadiness.Ready));
+                break;
+            case MailboxProtocol.TakeSnapshot:
+                SendSnapshot(asker);
+                break;
+            case MailboxProtocol.Remove remove:
+                Remove(remove.Command, asker, now);
+                break;
+            case MailboxProtocol.Change change:
+                return TryChange(change, asker, now);
+            case CollectionProtocol.Commit commit:
+                commit.Place(this);
+                break;
+            case MailboxProtocol.Show:
+                asker.Answer(new MailboxProtocol.Totals(Totals()));
+                break;
+        }
+
+        return true;
     }
 
     private void AnswerUnchanged(IActorRef asker)

@@ -76,7 +76,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>
     /// Returns whether the user may use this envelope sender. The null sender, the user's own addresses
-    /// (<see cref="OwnAddresses"/>) and the addresses of the user's grants are allowed.
+    /// (<see cref="AccountDirectory.IsOwnAsync"/>) and the addresses of the user's grants are allowed.
     /// </summary>
     internal async ValueTask<bool> IsOwnAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
         from.IsNull || await directory.IsOwnAsync(from, user, cancellationToken)

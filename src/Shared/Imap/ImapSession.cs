@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Imap;
@@ -362,6 +363,94 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
 
         _errorsInARow = errors == ProtocolErrors ? 0 : _errorsInARow;
+    }
+
+    /// <summary>
+    /// Reports the changes. If the folder was deleted, ends the session and returns false (RFC 2180 §3.3).
+    /// </summary>
+    internal bool TakeNews(OpenedFolder opened, ImapUpdates news)
+    {
+        var isThere = TryAdvance(opened, news);
+        if (isThere)
+        {
+            Selection!.TellFlags(this);
+        }
+
+        return isThere;
+    }
+
+    /// <summary>Like TakeNews, but flag changes are reported later (<see cref="ImapSelection.Advance"/>).</summary>
+    internal bool TryAdvance(OpenedFolder opened, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
+    {
+        if (opened.View is not { } view || view.UidValidity != Selection!.View.UidValidity)
+        {
+            End(ConnectionEndReason.NotAllowed, "The selected mailbox has been deleted");
+            return false;
+        }
+
+        Selection.Advance(this, view, news, isKnown);
+        return true;
+    }
+
+    /// <summary>
+    /// Updates the view and then runs the command, or answers NO (invariant I11). A client may know a UID from another
+    /// connection before this one has announced the message.
+    /// </summary>
+    internal void RunAfterNews(byte[] command, ImapCommandSpec row, bool isUid, ImapArguments arguments)
+    {
+        var isSaving = row.Verb == Commands.Search.Spec.Verb && Commands.Search.SavesResult(arguments);
+        HasNews = false;
+        Ask(
+            new ImapEffect.Refresh(default),
+            opened =>
+            {
+                var news = isUid ? row.NewsBeforeUid : ImapUpdates.WithoutRemovals;
+                if (row.SendsFetch ? TryAdvance(opened, news) : TakeNews(opened, news))
+                {
+                    Run(command);
+                }
+            },
+            () =>
+            {
+                if (isSaving)
+                {
+                    // A pipelined command must not apply "$" to the result of an earlier search (RFC 5182 §2.1).
+                    Selection!.SavedUids = new([]);
+                }
+
+                TryLater();
+            });
+    }
+
+    /// <summary>
+    /// Updates the view and then runs pipelined downloads. All have been received, so one read covers them.
+    /// </summary>
+    internal void RunAfterNews(FetchRun run)
+    {
+        if (!HasNews)
+        {
+            Commands.Fetch.Execute(this, run);
+            return;
+        }
+
+        HasNews = false;
+        Ask(
+            new ImapEffect.Refresh(default),
+            opened =>
+            {
+                if (TryAdvance(opened, ImapUpdates.All))
+                {
+                    Commands.Fetch.Execute(this, run);
+                }
+            },
+            () =>
+            {
+                foreach (var tag in run.Tags)
+                {
+                    Tag = tag;
+                    TryLater();
+                }
+            });
     }
 
     private void Tell(string status, string? code, string text)
