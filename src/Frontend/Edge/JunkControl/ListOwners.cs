@@ -1,6 +1,5 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Actors.Policy;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
 
