@@ -16,7 +16,7 @@ public sealed class PostgresPooler : IDisposable
 
     /// <param name="database">The connection string of the database.</param>
     /// <param name="mode">"session", "transaction" or "statement".</param>
-    public PostgresPooler(string database, string mode)
+    public PostgresPooler(string database, string mode, int poolSize = 100)
     {
         var target = new NpgsqlConnectionStringBuilder(database);
         var port = PostgresServer.FreePort();
@@ -35,7 +35,7 @@ public sealed class PostgresPooler : IDisposable
             "auth_type = scram-sha-256",
             $"auth_file = {users}",
             $"pool_mode = {mode}",
-            "default_pool_size = 100",
+            string.Create(CultureInfo.InvariantCulture, $"default_pool_size = {poolSize}"),
         ]);
         if (Environment.IsPrivilegedProcess)
         {

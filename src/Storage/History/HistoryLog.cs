@@ -15,4 +15,7 @@ internal static partial class HistoryLog
     [LoggerMessage(2242, LogLevel.Critical,
         "The database was rolled back while this node was running. The node has stopped writing: {Fault}")]
     public static partial void SetBack(ILogger logger, string fault);
+
+    [LoggerMessage(2243, LogLevel.Warning, "{Warning} See \"Trial restores\" in backup.md.")]
+    public static partial void Trial(ILogger logger, string warning);
 }

@@ -15,6 +15,8 @@ internal sealed record StoreHistory(string Place, ImmutableArray<string> Identit
         + "configuration. It gives every folder a new UIDVALIDITY and ensures that no POP3 unique-id is reused. "
         + "Otherwise, put the correct database back.";
 
+    public const string CurrentQuery = "SELECT id FROM history ORDER BY number DESC LIMIT 1";
+
     public string Current => Identities[^1];
 
     /// <summary>

@@ -60,12 +60,17 @@ internal sealed class PostgresInspection : StoreInspection
                     + "AND lower(name) <> lower($1)", _node),
             cancellationToken).ConfigureAwait(false) ?? 0));
 
+    /// <inheritdoc cref="PoolerCheck.FindLimitAsync"/>
+    public Task<int?> FindPoolerLimitAsync(int needed, CancellationToken cancellationToken) =>
+        PoolerCheck.FindLimitAsync(_database, _source, needed, cancellationToken);
+
     public override async Task<string?> FindRollbackAsync(CancellationToken cancellationToken)
     {
         try
         {
             _ = await PostgresHistory.CheckAsync(
-                _database, _node, _dataDirectory, NullLoggerFactory.Instance, cancellationToken).ConfigureAwait(false);
+                _database, _node, _dataDirectory, records: false, NullLoggerFactory.Instance, cancellationToken)
+                .ConfigureAwait(false);
             return null;
         }
         catch (StoreOpenException refusal)

@@ -36,7 +36,7 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     /// <summary>True if this node was declared down or replaced. It cannot write until it has rejoined.</summary>
     public bool IsNodeLost => Volatile.Read(ref _isNodeLost);
 
-    /// <summary>True if the database has lost commits of this node. The node then stops writing permanently.</summary>
+    /// <summary>True if the database has lost commits of any node. The node then stops writing permanently.</summary>
     public bool IsSetBack => Volatile.Read(ref _setBack) is not null;
 
     public void Fails(object who, string fault, bool isAway)

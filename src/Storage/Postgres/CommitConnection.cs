@@ -231,11 +231,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     {
         if (token < _position)
         {
-            SetBack = string.Create(
-                CultureInfo.InvariantCulture,
-                $"The database has lost commits: commit connection {lane} made {_position}, but the database has "
-                    + $"{Math.Max(token, 0)}. A lagging standby was promoted, or a backup was restored. "
-                    + $"{History.StoreHistory.Remedy}");
+            SetBack = History.CommitWitness.Describe(new(_node.Id.Value, lane, _position), Math.Max(token, 0));
             return false;
         }
 
@@ -257,7 +253,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     private static ShardId Parse(string shard)
     {
         var slash = shard.IndexOf('/', StringComparison.Ordinal);
-        var culture = System.Globalization.CultureInfo.InvariantCulture;
+        var culture = CultureInfo.InvariantCulture;
         return new(int.Parse(shard.AsSpan(0, slash), culture), int.Parse(shard.AsSpan(slash + 1), culture));
     }
 

@@ -10,6 +10,51 @@ internal static class PoolerCheck
 {
     private const string Session = "SELECT pg_backend_pid()";
 
+    private const string CountSessions =
+        "SELECT count(*)::int FROM pg_stat_activity "
+        + "WHERE usename = session_user AND datname = current_database() AND backend_type = 'client backend'";
+
+    private const int WaitSeconds = 3;
+
+    /// <summary>
+    /// Returns the size of a pooler's pool if it is below <paramref name="needed"/>, and otherwise null. PgBouncer
+    /// shows its settings only to its own administrators, so this opens sessions until there are enough or one waits.
+    /// </summary>
+    public static async Task<int?> FindLimitAsync(
+        PostgresDatabase database, DatabaseSource source, int needed, CancellationToken cancellationToken)
+    {
+        await using var probes = database.CreateSource(
+            "mailcluster/doctor", static settings => (settings.Pooling, settings.Timeout) = (false, WaitSeconds));
+        var (held, sessions) = (new List<NpgsqlConnection>(), 0);
+        try
+        {
+            await using var first = await source.OpenAsync(cancellationToken).ConfigureAwait(false);
+            if (await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false) == first.ProcessID)
+            {
+                return null;
+            }
+
+            while (held.Count < needed && needed > (sessions =
+                await Sql.ScalarAsync<int>(first, CountSessions, cancellationToken).ConfigureAwait(false)))
+            {
+                held.Add(await probes.OpenAsync(cancellationToken).ConfigureAwait(false));
+            }
+
+            return null;
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            return sessions > 0 ? sessions : throw PostgresErrors.Unavailable(thrown);
+        }
+        finally
+        {
+            foreach (var connection in held)
+            {
+                await connection.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
     public static async Task<bool> SharesSessionsAsync(
         DatabaseSource source, NpgsqlConnection first, CancellationToken cancellationToken)
     {

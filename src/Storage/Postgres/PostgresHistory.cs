@@ -1,5 +1,3 @@
-using System.Data;
-using MailCluster.Storage.Collections;
 using MailCluster.Storage.History;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -13,22 +11,6 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 public sealed class PostgresHistory
 {
-    private const string Advance =
-        """
-        UPDATE folder f SET uidvalidity = n.value
-        FROM (SELECT f.mailbox, f.id, greatest(m.next_uidvalidity, $1) - 1
-                  + row_number() OVER (PARTITION BY f.mailbox ORDER BY f.id) AS value
-              FROM folder f JOIN mailbox m ON m.id = f.mailbox) n
-        WHERE f.mailbox = n.mailbox AND f.id = n.id
-        """;
-
-    private const string Raise =
-        """
-        UPDATE mailbox m SET last_number = greatest(m.last_number, $1),
-            next_uidvalidity = greatest(m.next_uidvalidity, $2)
-                + (SELECT count(*) FROM folder f WHERE f.mailbox = m.id)
-        """;
-
     /// <summary>Marks all nodes down, so that no earlier incarnation can commit, even one that was paused.</summary>
     private const string EndNodes = "UPDATE node SET state = 3 WHERE state <> 3";
 
@@ -36,10 +18,17 @@ public sealed class PostgresHistory
         "UPDATE shard SET owner = NULL, incarnation = NULL, epoch = epoch + 1 WHERE owner IS NOT NULL";
 
     /// <summary>Skips the incarnation numbers that may have been issued after the backup.</summary>
-    private const string RaiseIncarnation = "SELECT setval('incarnation', last_value + 1000000) FROM incarnation";
+    private const string RaiseIncarnation =
+        "SELECT setval('incarnation', greatest(last_value + 1000000, $1)) FROM incarnation";
 
-    private const string Add =
-        "INSERT INTO history (number, id) SELECT max(number) + 1, $1 FROM history ON CONFLICT (id) DO NOTHING";
+    /// <summary>An interrupted command keeps its history id, and so its counter values.</summary>
+    private const string Begin =
+        "INSERT INTO store_rollback AS r (id, finding, accepting) VALUES (1, $1, $2) "
+        + "ON CONFLICT (id) DO UPDATE SET finding = $1, accepting = coalesce(r.accepting, $2)";
+
+    private const string Unfinished =
+        "The restore of this database is only partly accepted. Wait for \"mailcluster store accept-restore\" to "
+        + "finish, or run it again if it was interrupted.";
 
     private const int AcceptSeconds = 3600;
 
@@ -56,37 +45,54 @@ public sealed class PostgresHistory
 
     internal string Node { get; }
 
-    /// <summary>Checks the database against the saved commit position. Call it before the node joins.</summary>
-    /// <exception cref="StoreOpenException">
-    /// The database lacks commits that the data directory has recorded.
-    /// </exception>
-    public static async Task<PostgresHistory> CheckAsync(
+    /// <summary>
+    /// Checks the database against the saved commit position. Call it before the node joins. Lost commits are recorded
+    /// in the database, which stops the other nodes too.
+    /// </summary>
+    /// <exception cref="StoreOpenException">This node or another one has found that commits are lost.</exception>
+    public static Task<PostgresHistory> CheckAsync(
         PostgresDatabase database, string node, string directory, ILoggerFactory log,
+        CancellationToken cancellationToken) =>
+        CheckAsync(database, node, directory, records: true, log, cancellationToken);
+
+    /// <param name="records">If false, nothing is written.</param>
+    internal static async Task<PostgresHistory> CheckAsync(
+        PostgresDatabase database, string node, string directory, bool records, ILoggerFactory log,
         CancellationToken cancellationToken)
     {
         var file = new PositionFile(Path.GetFullPath(directory), log.CreateLogger("MailCluster.Store"));
         var remembered = file.Read();
-        StoreHistory found;
         try
         {
             await using var source = database.CreateSource("mailcluster/start", settings => settings.Pooling = false);
             await using var connection = await source.OpenAsync(cancellationToken).ConfigureAwait(false);
-            found = await ReadAsync(connection, database.Place, node, cancellationToken).ConfigureAwait(false);
+            var session = new PostgresQueries(connection, cancellationToken);
+            var found = await ReadAsync(connection, database.Place, node, cancellationToken).ConfigureAwait(false);
+            var refusal = found.RefusalOf(remembered, node, file.Directory);
+
+            // A node that was only given the wrong database, or whose row was deleted, must not stop the others.
+            if (records && refusal is not null && remembered!.Position > await session.NumberAsync(
+                "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1", remembered.NodeId)
+                .ConfigureAwait(false))
+            {
+                _ = await RollbackWatch.RecordAsync(session, remembered.History, $"Node {node} reports: {refusal}")
+                    .ConfigureAwait(false);
+            }
+
+            refusal ??= await session.FindAsync(RollbackWatch.ReadFinding, static row => row.Text(0))
+                .ConfigureAwait(false);
+            return refusal is null ? new(file, found.Current, node) : throw new StoreOpenException(refusal);
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
             throw new StoreOpenException(
                 $"The database {database.Place} cannot be read: {PostgresErrors.Text(thrown)}", thrown);
         }
-
-        return found.RefusalOf(remembered, node, file.Directory) is { } refusal
-            ? throw new StoreOpenException(refusal)
-            : new PostgresHistory(file, found.Current, node);
     }
 
     /// <summary>
     /// Accepts a restore by advancing all counters past any value that the lost commits may have used. Every node must
-    /// be stopped.
+    /// be stopped. It works in short transactions, and continues where an interrupted call stopped.
     /// </summary>
     /// <param name="directory">A node's data directory. The history id saved there is added to the database.</param>
     /// <returns>The number of mailboxes.</returns>
@@ -99,19 +105,21 @@ public sealed class PostgresHistory
         var remembered = new PositionFile(directory, NullLogger.Instance).Read();
         try
         {
-            await using var source = database.CreateSource("mailcluster/restore", settings =>
-            {
-                settings.Pooling = false;
-                settings.CommandTimeout = AcceptSeconds;
-            });
+            // A restored dump has no statistics, without which the planner may read all folders in every step.
+            await using var source = database.CreateSource(
+                "mailcluster/restore",
+                static settings => (settings.Pooling, settings.CommandTimeout) = (false, AcceptSeconds),
+                ("enable_seqscan", "off"), ("enable_hashjoin", "off"), ("enable_mergejoin", "off"), ("jit", "off"));
             await using var connection = await source.OpenAsync(cancellationToken).ConfigureAwait(false);
-            await using var transaction = await connection.BeginTransactionAsync(
-                IsolationLevel.ReadCommitted, cancellationToken).ConfigureAwait(false);
-            await StopNodesAsync(connection, cancellationToken).ConfigureAwait(false);
-            var mailboxes = await RaiseAsync(connection, remembered?.History, time, cancellationToken)
-                .ConfigureAwait(false);
-            await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
-            return mailboxes;
+            await BeginAsync(connection, remembered?.History, time, cancellationToken).ConfigureAwait(false);
+            while (true)
+            {
+                if (await StepAsync(connection, remembered?.History, cancellationToken).ConfigureAwait(false)
+                    is { } mailboxes)
+                {
+                    return mailboxes;
+                }
+            }
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
@@ -137,32 +145,53 @@ public sealed class PostgresHistory
                     + "killed, wait a few seconds for its lease to expire.");
         }
 
-        foreach (var statement in (string[])[EndNodes, FreeShards, RaiseIncarnation])
+        foreach (var statement in (string[])[EndNodes, FreeShards])
         {
             _ = await Sql.RunAsync(connection, statement, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static async Task<long> RaiseAsync(
+    private static async Task BeginAsync(
         NpgsqlConnection connection, string? remembered, TimeProvider time, CancellationToken cancellationToken)
     {
+        await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+        await StopNodesAsync(connection, cancellationToken).ConfigureAwait(false);
         var theirs = await Sql.ScalarAsync<DateTime>(connection, "SELECT clock_timestamp()", cancellationToken)
             .ConfigureAwait(false);
         var ours = time.GetUtcNow();
-        var accepted = AcceptedRestore.At(ours > theirs ? ours : theirs);
-        _ = await Sql.RunAsync(connection, Advance, cancellationToken, accepted.UidValidity).ConfigureAwait(false);
-        _ = await Sql.RunAsync(connection, CollectionSql.Invalidate, cancellationToken, accepted.CollectionVersion)
-            .ConfigureAwait(false);
-        var mailboxes = await Sql.RunAsync(
-            connection, Raise, cancellationToken, accepted.MessageNumber, accepted.UidValidity).ConfigureAwait(false);
-        foreach (var identity in (string?[])[remembered, accepted.History])
+        var accepted = AcceptedRestore.At(ours > theirs ? ours : theirs, remembered);
+        var session = new PostgresQueries(connection, cancellationToken);
+        _ = await session.RunAsync(RaiseIncarnation, accepted.Incarnation).ConfigureAwait(false);
+        _ = await session.RunAsync(Begin, Unfinished, accepted.History).ConfigureAwait(false);
+        await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <returns>The number of mailboxes after the last step, and null before.</returns>
+    private static async Task<long?> StepAsync(
+        NpgsqlConnection connection, string? remembered, CancellationToken cancellationToken)
+    {
+        await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+        var session = new PostgresQueries(connection, cancellationToken);
+        if (await session.ListAsync(
+            "SELECT accepting, advanced FROM store_rollback WHERE accepting IS NOT NULL FOR UPDATE",
+            static row => (AcceptedRestore.Parse(row.Text(0)), row.Number(1))).ConfigureAwait(false)
+            is not [({ } accepted, var after)])
         {
-            if (identity is not null)
-            {
-                _ = await Sql.RunAsync(connection, Add, cancellationToken, identity).ConfigureAwait(false);
-            }
+            throw new StoreOpenException("Another run of this command has accepted the restore meanwhile.");
         }
 
+        long? mailboxes = null;
+        if (await RestoredCounters.AdvanceAsync(session, accepted, after).ConfigureAwait(false) is { } last)
+        {
+            _ = await session.RunAsync("UPDATE store_rollback SET advanced = $1", last).ConfigureAwait(false);
+        }
+        else
+        {
+            mailboxes = await RestoredCounters.FinishAsync(session, accepted, remembered).ConfigureAwait(false);
+            _ = await session.RunAsync("DELETE FROM store_rollback").ConfigureAwait(false);
+        }
+
+        await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return mailboxes;
     }
 

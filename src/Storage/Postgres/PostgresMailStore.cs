@@ -95,7 +95,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public bool IsAway => _availability.IsAway;
 
-    /// <summary>True if the database has lost commits of this node, which has therefore stopped writing.</summary>
+    /// <summary>True if the database has lost commits, so that this node has stopped writing.</summary>
     public bool IsSetBack => _availability.IsSetBack;
 
     public long ReusableOctets => 0;
@@ -264,7 +264,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         _pool = pool;
         _retiredPosition = await pool.ReadAsync(ReadRetiredPositionAsync, fence, cancellationToken)
             .ConfigureAwait(false);
-        var feed = new ChangeFeed(_lanes, ApplicationName(fence), _availability, options, BeatAsync, log);
+        var feed = new ChangeFeed(_lanes, ApplicationName(fence), _availability, options, WatchedBeat(fence), log);
         _feed = feed;
         var bodies = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Bodies, cancellationToken)
             .ConfigureAwait(false);
@@ -303,6 +303,19 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         {
             writer.Start();
         }
+    }
+
+    /// <summary>Adds the check for a rollback, so that it also runs before writes resume after an outage.</summary>
+    private Func<NpgsqlConnection, CancellationToken, Task> WatchedBeat(NodePeer node)
+    {
+        var watch = new RollbackWatch(
+            _availability,
+            () => _writers.Select((writer, lane) => new CommitToken(node.Id.Value, lane, writer.Position)));
+        return async (connection, stop) =>
+        {
+            await watch.CheckAsync(new PostgresQueries(connection, stop)).ConfigureAwait(false);
+            await BeatAsync(connection, stop).ConfigureAwait(false);
+        };
     }
 
     /// <summary>

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
-using MailCluster.Storage.Collections;
 using MailCluster.Storage.History;
 
 namespace MailCluster.Storage.Sqlite;
@@ -28,44 +26,24 @@ internal static class SqliteHistory
     /// <returns>The number of mailboxes.</returns>
     public static long Accept(Database database, StorePosition? remembered, DateTimeOffset now)
     {
-        var accepted = AcceptedRestore.At(now);
+        var (accepted, session) = (AcceptedRestore.At(now, remembered?.History), new SqliteQueries(database));
         database.Execute("BEGIN IMMEDIATE");
         try
         {
-            // Each folder of a mailbox gets a different UIDVALIDITY, so a renamed folder is not mistaken for another.
-            database.Execute(string.Create(
-                CultureInfo.InvariantCulture,
-                $"""
-                UPDATE folder SET uidvalidity =
-                    (SELECT max(next_uidvalidity, {accepted.UidValidity}) FROM mailbox WHERE id = folder.mailbox)
-                    + (SELECT count(*) FROM folder f WHERE f.mailbox = folder.mailbox AND f.id < folder.id);
-                UPDATE mailbox SET last_number = max(last_number, {accepted.MessageNumber}),
-                    next_uidvalidity = max(next_uidvalidity, {accepted.UidValidity})
-                    + (SELECT count(*) FROM folder WHERE folder.mailbox = mailbox.id);
-                """));
-            _ = SqliteSqlEngine.Completed(
-                new SqliteQueries(database).RunAsync(CollectionSql.Invalidate, accepted.CollectionVersion));
-            AddHistory(database, remembered?.History);
-            AddHistory(database, accepted.History);
+            for (long? after = 0; after is not null;)
+            {
+                after = SqliteSqlEngine.Completed(RestoredCounters.AdvanceAsync(session, accepted, after.Value));
+            }
+
+            var mailboxes =
+                SqliteSqlEngine.Completed(RestoredCounters.FinishAsync(session, accepted, remembered?.History));
             database.Execute("COMMIT");
-            return database.Scalar("SELECT count(*) FROM mailbox");
+            return mailboxes;
         }
         catch (Exception)
         {
             database.Rollback();
             throw;
-        }
-    }
-
-    private static void AddHistory(Database database, string? id)
-    {
-        if (id is not null)
-        {
-            var insert = database.Get(
-                "INSERT INTO history (number, id) SELECT max(number) + 1, ? FROM history WHERE true "
-                + "ON CONFLICT (id) DO NOTHING");
-            insert.Bind(1, id);
-            insert.Run();
         }
     }
 }

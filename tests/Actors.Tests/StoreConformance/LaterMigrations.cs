@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoRecovery +
         UndoJobs +
         UndoOrigin +
         UndoDirectoryRouting +
@@ -26,6 +27,7 @@ internal static class LaterMigrations
         "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
         + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
         + "DROP FUNCTION count_released_objects CASCADE; "
+        + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
 
     private const string UndoJobs =
@@ -35,6 +37,8 @@ internal static class LaterMigrations
 
     /// <summary>This comes last, because SQLite alters no table while a trigger names a missing one.</summary>
     private const string UndoCounters = "DROP TABLE counter; ";
+
+    private const string UndoRecovery = "DROP TABLE body_walk; DROP TABLE IF EXISTS store_rollback; ";
 
     private const string UndoLocalCopies = "DROP TABLE body_tail; ALTER TABLE spool DROP COLUMN other_recipients; ";
 

@@ -150,6 +150,7 @@ public sealed class PostgresFenceTests : IAsyncLifetime
         Assert.Equal((long[])[3], await _store.NumbersAsync(alice));
         Assert.Equal(0L, await _engine.ExecuteAsync(
             "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%commit_token%' AND pid <> pg_backend_pid() "
+            + "AND query NOT LIKE '%store_rollback%' "
             + $"AND datname = current_database() AND application_name <> '{PostgresMailStore.ApplicationName(anew)}'"));
     }
 

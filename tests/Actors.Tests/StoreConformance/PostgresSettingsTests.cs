@@ -1,6 +1,7 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage;
+using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Postgres.Cluster;
 using MailCluster.Testing;
@@ -150,6 +151,18 @@ public sealed class PostgresSettingsTests : IDisposable
         var refused = await Assert.ThrowsAsync<StoreOpenException>(() => OpenAsync(pooler.ConnectionString));
 
         Assert.Contains("session mode", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Doctor_finds_the_size_of_a_pool_that_is_too_small()
+    {
+        Assert.SkipWhen(PostgresPooler.Missing is not null, PostgresPooler.Missing ?? "");
+        using var pooler = new PostgresPooler(await _engine.ConnectionAsync(), "session", poolSize: 4);
+        await using var doctor = await PostgresInspection.OpenAsync(
+            pooler.ConnectionString, "a", "unused", TimeProvider.System, Token);
+
+        Assert.Null(await doctor.FindPoolerLimitAsync(4, Token));
+        Assert.Equal(4, await doctor.FindPoolerLimitAsync(23, Token));
     }
 
     private static Task<PostgresDatabase> OpenAsync(string connection) =>

@@ -96,17 +96,19 @@ public sealed class SqliteHistoryTests : IDisposable
     public async Task Restored_folders_get_distinct_uidvalidities_above_all_earlier_ones()
     {
         var alice = await FirstDayAsync();
+        var time = new VirtualTime();
         Execute($"""
+            UPDATE schema_version SET applied = {time.GetUtcNow().AddSeconds(-100).ToUnixTimeMilliseconds()};
             INSERT INTO folder (mailbox, id, name, uidvalidity) VALUES ({alice.Value}, 2, 'a', 2), ({alice.Value}, 3, 'b', 4000000000);
             UPDATE mailbox SET next_uidvalidity = 4000000001 WHERE id = {alice.Value};
             """);
 
-        _ = SqliteMailStore.AcceptRestore(_engine.DataDirectory, TimeProvider.System);
+        _ = SqliteMailStore.AcceptRestore(_engine.DataDirectory, time);
 
         await using var store = await _engine.OpenAsync(TimeProvider.System);
         var folders = (await store.Mailboxes.LoadAsync(alice, Token))!.Folders;
         Assert.Equal(
-            [4000000001, 4000000002, 4000000003], folders.Select(folder => folder.UidValidity.Value).Order());
+            [4000000101, 4000000102, 4000000103], folders.Select(folder => folder.UidValidity.Value).Order());
     }
 
     [Fact]
@@ -154,6 +156,37 @@ public sealed class SqliteHistoryTests : IDisposable
             Assert.Throws<StoreOpenException>(() => SqliteMailStore.AcceptRestore(
                 Path.Combine(_engine.DataDirectory, "other"), TimeProvider.System)).Message,
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(2L)]
+    [InlineData(4_000_000_000L)]
+    [InlineData(uint.MaxValue + 1L)]
+    public async Task Restores_within_one_second_repeat_no_id(long nextUidValidity)
+    {
+        var alice = await FirstDayAsync();
+        var time = new VirtualTime();
+        Execute($"""
+            UPDATE mailbox SET next_uidvalidity = {nextUidValidity};
+            UPDATE schema_version SET applied = {time.GetUtcNow().ToUnixTimeMilliseconds()};
+            """);
+        File.Copy(DatabasePath, _backup, overwrite: true);
+        long[] before = [0, 0, 0, 0];
+
+        for (var restore = 0; restore < 3; restore++)
+        {
+            File.Copy(_backup, DatabasePath, overwrite: true);
+            _ = SqliteMailStore.AcceptRestore(_engine.DataDirectory, time);
+            await using var store = await _engine.OpenAsync(TimeProvider.System);
+            var image = (await store.Mailboxes.LoadAsync(alice, Token))!;
+            long[] ids =
+            [
+                image.Folders[0].UidValidity.Value, image.LastNumber.Value, store.Bodies.NextId().Value,
+                store.Spool.NextId().Value,
+            ];
+            Assert.All(ids.Zip(before), pair => Assert.True(pair.First > pair.Second));
+            before = ids;
+        }
     }
 
     private async Task<MailboxId> FirstDayAsync()

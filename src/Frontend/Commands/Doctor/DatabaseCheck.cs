@@ -60,7 +60,8 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
             [
                 Finding.Error(subject, e.Message, IsSqlite
                     ? "Check Node.DataDirectory and its permissions. If the file is damaged, use \"mailcluster restore\"."
-                    : "Check Store.ConnectionString, and that the server is running and accepts this user."),
+                    : "Check Store.ConnectionString, and that the server is running and accepts this user. Behind "
+                        + "PgBouncer, a timeout can mean that its pool is full: raise default_pool_size."),
             ];
         }
     }
@@ -123,9 +124,18 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
 
         var (nodes, pools) = (await server.CountNodesAsync(cancellationToken), context.Options.Store.Pools);
         var text = server.Capacity.Describe(nodes, pools);
-        return server.Capacity.Carries(nodes, pools)
-            ? [Finding.Ok("PostgreSQL", text)]
-            : [Finding.Warning("PostgreSQL", text, ConnectionCapacity.Remedy)];
+        if (!server.Capacity.Carries(nodes, pools))
+        {
+            return [Finding.Warning("PostgreSQL", text, ConnectionCapacity.Remedy)];
+        }
+
+        var needed = nodes * ConnectionCapacity.PerNode(pools);
+        return await server.FindPoolerLimitAsync(needed, cancellationToken) is { } limit
+            ? [Finding.Warning(
+                "Connection pooler", $"{text} But the pooler in front of it allows only {limit}.",
+                "In PgBouncer, raise default_pool_size (or the database's pool_size) and max_client_conn above "
+                + $"{needed}, or lower Store.ReadConnections and Store.CommitConnections.")]
+            : [Finding.Ok("PostgreSQL", text)];
     }
 
     private Finding NotCreated(string subject) => Finding.Warning(
