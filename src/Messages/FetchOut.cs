@@ -135,17 +135,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             {
                 await _download.ReadAsync().ConfigureAwait(false);
             }
-            else if (_sectionsLeft > 0)
-            {
-                await AddSectionsAsync(new(64)).ConfigureAwait(false);
-            }
-            else if (_next >= _lookedUp && (_needsHead || NeedsStructureOf(fetch.View[fetch.Places[_next]])))
+            else if (!isInResponse && _next >= _lookedUp
+                && (_needsHead || NeedsStructureOf(fetch.View[fetch.Places[_next]])))
             {
                 await LookUpAsync().ConfigureAwait(false);
             }
             else
             {
-                await BeginAsync(_next++).ConfigureAwait(false);
+                await ContinueAsync(isInResponse).ConfigureAwait(false);
             }
 
             return true;
@@ -278,6 +275,23 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
     }
 
+    /// <summary>Prepares the next section or message. A lost message is answered from a notice.</summary>
+    private async ValueTask ContinueAsync(bool isInResponse)
+    {
+        try
+        {
+            await (isInResponse ? AddSectionsAsync(new(64)) : BeginAsync(_next++)).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+        {
+            var place = fetch.Places[_next - 1];
+            _text = await MessageText.OfLostAsync(bodies, fetch.View[place]).ConfigureAwait(false);
+            _structure = await MessageStructure.ReadAsync(_text).ConfigureAwait(false);
+            var head = MessageHead.Of(await _text.ReadHeaderAsync().ConfigureAwait(false) ?? default);
+            await (isInResponse ? AddSectionsAsync(new(64)) : RespondAsync(place, head)).ConfigureAwait(false);
+        }
+    }
+
     private async ValueTask BeginAsync(int next)
     {
         var place = fetch.Places[next];
@@ -313,11 +327,16 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return;
         }
 
+        await RespondAsync(place, head).ConfigureAwait(false);
+    }
+
+    private ValueTask RespondAsync(int place, MessageHead? head)
+    {
         var output = new ArrayBufferWriter<byte>(512);
-        _items.WriteBeginning(output, place, message with { WireOctets = (uint)_text.Length });
+        _items.WriteBeginning(output, place, fetch.View[place] with { WireOctets = (uint)_text!.Length });
         _items.WriteTexts(output, head, _structure);
         _sectionsLeft = fetch.Plan.Sections.Length;
-        await AddSectionsAsync(output).ConfigureAwait(false);
+        return AddSectionsAsync(output);
     }
 
     /// <summary>Adds the next section that has a response, so that only one is in memory at a time.</summary>

@@ -137,33 +137,57 @@ internal sealed class MessageSearch(
                     .ConfigureAwait(false);
             }
 
-            head ??= cache.FindHead(message.Body) ?? await cache.ReadHeadAsync(
-                message,
-                await ahead.OpenAsync(message, Wanted(
-                    view, places.Skip(i).Where(place => cache.FindHead(view[place].Body) is null), SearchDepth.Header))
-                    .ConfigureAwait(false)).ConfigureAwait(false);
-            if (head is not null)
+            SearchedMessage? text;
+            try
             {
-                yield return (places[i], head.Searched);
+                head ??= cache.FindHead(message.Body) ?? await cache.ReadHeadAsync(
+                    message,
+                    await ahead.OpenAsync(message, Wanted(
+                        view, places.Skip(i).Where(place => cache.FindHead(view[place].Body) is null),
+                        SearchDepth.Header)).ConfigureAwait(false)).ConfigureAwait(false);
+                text = head?.Searched;
             }
-        }
-    }
+            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            {
+                text = await ReadLostAsync(message, SearchDepth.Header).ConfigureAwait(false);
+            }
 
-    private static async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadTextsAsync(
-        FolderView view, int[] places, SearchDepth depth, TextsAhead ahead)
-    {
-        for (var i = 0; i < places.Length; i++)
-        {
-            var message = view[places[i]];
-            var text = await SearchedMessage.ReadAsync(
-                await ahead.OpenAsync(message, Wanted(view, places.Skip(i), depth)).ConfigureAwait(false), depth)
-                .ConfigureAwait(false);
             if (text is not null)
             {
                 yield return (places[i], text);
             }
         }
     }
+
+    private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadTextsAsync(
+        FolderView view, int[] places, SearchDepth depth, TextsAhead ahead)
+    {
+        for (var i = 0; i < places.Length; i++)
+        {
+            var message = view[places[i]];
+            SearchedMessage? text;
+            try
+            {
+                text = await SearchedMessage.ReadAsync(
+                    await ahead.OpenAsync(message, Wanted(view, places.Skip(i), depth)).ConfigureAwait(false), depth)
+                    .ConfigureAwait(false);
+            }
+            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            {
+                text = await ReadLostAsync(message, depth).ConfigureAwait(false);
+            }
+
+            if (text is not null)
+            {
+                yield return (places[i], text);
+            }
+        }
+    }
+
+    /// <summary>A lost message is searched as FETCH shows it.</summary>
+    private async ValueTask<SearchedMessage?> ReadLostAsync(FolderMessage message, SearchDepth depth) =>
+        await SearchedMessage.ReadAsync(await MessageText.OfLostAsync(bodies, message).ConfigureAwait(false), depth)
+            .ConfigureAwait(false);
 
     private static IEnumerable<BodyBeginning> Wanted(FolderView view, IEnumerable<int> places, SearchDepth depth)
     {

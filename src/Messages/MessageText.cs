@@ -41,6 +41,14 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     private bool IsStoredSo =>
         message.Octets == message.WireOctets || (message.Traits & MessageTraits.Binary) != 0;
 
+    /// <summary>Opens the <see cref="LostMessage"/> notice for a message. It is entirely in memory.</summary>
+    public static async ValueTask<MessageText> OfLostAsync(IBodyStore bodies, FolderMessage message)
+    {
+        var notice = await LostMessage.NoticeAsync(
+            bodies, message.Body, DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate)).ConfigureAwait(false);
+        return new(bodies, message with { Octets = (uint)notice.Length, WireOctets = (uint)notice.Length }, notice);
+    }
+
     /// <summary>Returns this text with the edits applied, or this instance if there are none.</summary>
     public MessageText With(ImmutableArray<TextEdit> edits)
     {

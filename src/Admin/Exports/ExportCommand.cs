@@ -59,6 +59,13 @@ internal static class ExportCommand
                 CultureInfo.InvariantCulture,
                 $"Exported {summary.Mailboxes:N0} mailboxes with {summary.Messages:N0} messages "
                 + $"({summary.Octets:N0} bytes) to {root}."));
+            if (summary.Lost > 0)
+            {
+                terminal.Line(string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Warning: {summary.Lost:N0} of the messages are lost, and a notice was exported for each. "
+                    + $"\"mailcluster store audit\" lists them."));
+            }
             if (!arguments.GetValue(passwords))
             {
                 terminal.Line($"{ExportNames.Users} has no passwords; --with-passwords includes their hashes.");

@@ -15,6 +15,9 @@ internal sealed record ExportSummary(string Format, DateTimeOffset Started, long
 {
     public const string Maildir = "maildir";
     public const string Mbox = "mbox";
+
+    /// <summary>How many of the messages are only a notice, because their content is lost.</summary>
+    public long Lost { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]

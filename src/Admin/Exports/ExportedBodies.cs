@@ -12,12 +12,26 @@ internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancel
 
     public long Octets { get; private set; }
 
+    public long Lost { get; private set; }
+
+    /// <summary>The size of the notice that replaces the message opened last, or null if that is not lost.</summary>
+    public uint? NoticeOctets { get; private set; }
+
     /// <summary>Returns null if the message has been removed and erased since its folder was listed.</summary>
     public async ValueTask<IAsyncEnumerable<ReadOnlyMemory<byte>>?> OpenAsync(FolderMessage message)
     {
+        NoticeOctets = null;
         try
         {
             return Pieces(message, await bodies.ReadAsync(message.Body, 0, _buffer, cancellationToken));
+        }
+        catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+        {
+            var notice = await LostMessage.NoticeAsync(
+                bodies, message.Body, DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate));
+            notice.CopyTo(_buffer, 0);
+            NoticeOctets = (uint)notice.Length;
+            return Pieces(message with { Octets = NoticeOctets.Value }, notice.Length);
         }
         catch (StoreUnavailableException)
         {
@@ -30,7 +44,9 @@ internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancel
         }
     }
 
-    public void Count(in FolderMessage message) => (Messages, Octets) = (Messages + 1, Octets + message.Octets);
+    /// <summary>Counts the message that was opened last.</summary>
+    public void Count(in FolderMessage message) => (Messages, Octets, Lost) =
+        (Messages + 1, Octets + (NoticeOctets ?? message.Octets), Lost + (NoticeOctets is null ? 0 : 1));
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> Pieces(FolderMessage message, int count)
     {

@@ -74,7 +74,10 @@ internal sealed class MailExport(
                 ScriptExport.OfTenant, scripts, SieveOwner.Of(first.Tenant), cancellationToken);
         }
 
-        var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets);
+        var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets)
+        {
+            Lost = bodies.Lost,
+        };
         await archive.AddLinesAsync(
             ExportNames.Summary, [JsonSerializer.Serialize(summary, ExportJson.Default.ExportSummary)]);
         await tar.DisposeAsync();

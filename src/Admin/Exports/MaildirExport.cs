@@ -21,6 +21,9 @@ internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies
         (MessageAttributes.Seen, 'S'), (MessageAttributes.Deleted, 'T'),
     ];
 
+    /// <summary>The sizes of this folder's notices, by message number. File names must have the true size.</summary>
+    private readonly Dictionary<long, uint> _noticeOctets = [];
+
     public Task WriteSubscriptionsAsync(string root, MailboxFolders folders) =>
         archive.AddLinesAsync($"{root}/subscriptions", folders.Subscribed.Select(ExportNames.OfFolder));
 
@@ -37,22 +40,31 @@ internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies
             .. view.Messages().Aggregate(default(KeywordSet), static (all, message) => all.Union(message.AllKeywords))
                 .Indexes().Where(index => index < view.Keywords.Length).Take(LettersMax),
         ];
-        await WriteListsAsync(path, folder, lettered);
+        _noticeOctets.Clear();
         foreach (var message in view.Messages())
         {
             if (await bodies.OpenAsync(message) is { } pieces)
             {
+                if (bodies.NoticeOctets is { } octets)
+                {
+                    _noticeOctets[message.Number.Value] = octets;
+                }
+
                 await archive.AddFileAsync(
                     $"{path}/cur/{NameOf(message)}:2,{LettersOf(message, lettered)}",
-                    new PieceStream(message.Octets, pieces),
+                    new PieceStream(SizeOf(message), pieces),
                     DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate));
                 bodies.Count(message);
             }
         }
+
+        await WriteListsAsync(path, folder, lettered);
     }
 
-    private static string NameOf(FolderMessage message) => Invariant(
-        $"{Math.Max(message.InternalDate / 1000, 0)}.M{message.Number.Value}.mailcluster,S={message.Octets}");
+    private uint SizeOf(FolderMessage message) => _noticeOctets.GetValueOrDefault(message.Number.Value, message.Octets);
+
+    private string NameOf(FolderMessage message) => Invariant(
+        $"{Math.Max(message.InternalDate / 1000, 0)}.M{message.Number.Value}.mailcluster,S={SizeOf(message)}");
 
     private static string LettersOf(FolderMessage message, int[] lettered) => string.Concat(
         Letters.Where(each => (message.Flags & each.Flag) != 0).Select(static each => each.Letter).Concat(

@@ -37,7 +37,17 @@ internal sealed class PresentMessages(IBodyStore bodies, int headOctets)
     {
         foreach (var (place, body) in _unread.Remove((date, octets), out var alike) ? alike : [])
         {
-            var count = await bodies.ReadAsync(body, 0, _head, cancellationToken);
+            int count;
+            try
+            {
+                count = await bodies.ReadAsync(body, 0, _head, cancellationToken);
+            }
+            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            {
+                // A lost message counts as missing, so the backup's copy is restored.
+                continue;
+            }
+
             var key = (date, octets, DigestOf(_head.AsSpan(0, count)));
             _copies.TryAdd(key, []);
             _copies[key][place] = _copies[key].GetValueOrDefault(place) + 1;

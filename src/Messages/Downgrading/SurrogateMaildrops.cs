@@ -43,7 +43,15 @@ internal sealed class SurrogateMaildrops(IMailStore store)
     {
         if (!_differences.TryGetValue(entry.Body, out var difference))
         {
-            difference = await ReckonAsync(entry, cancellationToken);
+            try
+            {
+                difference = await ReckonAsync(entry, cancellationToken);
+            }
+            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            {
+                return entry;
+            }
+
             if (_differences.Count >= SizesMax)
             {
                 _differences.Clear();

@@ -118,7 +118,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
         _ = await ChangeAsync(
             "discard", "unreadable secrets", session => DiscardAsync(session, key, losesMail), cancellationToken);
         terminal.Line(losesMail && key is null
-            ? "The unreadable secrets were discarded. Sealed messages are still listed, but cannot be read."
+            ? "The unreadable secrets were discarded. Sealed messages now show a notice that they are lost."
             : "The unreadable secrets were discarded. Mail and passwords were not changed.");
         terminal.Line(KeyFile is null || File.Exists(KeyFile) ? "You can now start the nodes."
             : $"Before you start the nodes, run: mailcluster master-key create {CommandHints.Quote(KeyFile)}");

@@ -25,6 +25,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
     private TopLimiter _limiter = new(bodyLines);
     private ReadOnlyMemory<byte> _piece;
     private byte[]? _buffer;
+    private bool _isLost;
 
     /// <summary>The number of bytes read so far.</summary>
     public long Octets { get; private set; }
@@ -59,6 +60,10 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
 
             return SendVerdict.Sent;
         }
+        catch (StoreUnavailableException e) when (e.IsBodyLost())
+        {
+            return await OpenLostAsync().ConfigureAwait(false);
+        }
         catch (StoreUnavailableException e)
         {
             MessagesLog.StoreUnavailable(log, e.Message);
@@ -80,7 +85,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
             _piece = _piece[consumed..];
         }
 
-        if (!_limiter.IsDone && Octets < entry.Octets)
+        if (!_isLost && !_limiter.IsDone && Octets < entry.Octets)
         {
             return false;
         }
@@ -112,6 +117,21 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
         {
             _buffer = null;
             ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    private async ValueTask<SendVerdict> OpenLostAsync()
+    {
+        try
+        {
+            (_isLost, _limiter, Octets) = (true, new(bodyLines), 0);
+            Take(await LostMessage.NoticeAsync(bodies, entry.Body, entry.Number.Given).ConfigureAwait(false));
+            return SendVerdict.Sent;
+        }
+        catch (StoreUnavailableException e)
+        {
+            MessagesLog.StoreUnavailable(log, e.Message);
+            return SendVerdict.Unavailable;
         }
     }
 
