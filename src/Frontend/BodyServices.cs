@@ -14,22 +14,37 @@ internal static class BodyServices
         this IServiceCollection services, MailClusterOptions options, IMailStore store, IMeterFactory meters,
         ILoggerFactory loggers, TimeProvider time)
     {
-        var settings = new BodySettings(options.Node.DataDirectory, options.Store.Objects, options.Store.SealBodies);
+        var objects = options is { Restore.IsTrial: true, Store.Objects: { } configured }
+            ? configured with { ReadOnly = true } : options.Store.Objects;
+        var settings = new BodySettings(options.Node.DataDirectory, objects, options.Store.SealBodies);
         if (settings is { Objects: null, SealsAll: false })
         {
             services.AddSingleton(_ => Create());
+            AddTrial(null);
             return;
         }
 
         var storage = Create();
         await storage.StartAsync(store.Committer, CancellationToken.None);
         services.AddSingleton(_ => storage).AddHostedService<Maintenance>();
+        AddTrial(storage.Bucket);
         if (storage.Bucket is { } bucket)
         {
             services.AddSingleton(bucket.State);
         }
 
         BodyStorage Create() => BodyStorage.Create((SealedBodyStore)store.Bodies, settings, meters, time, loggers);
+
+        void AddTrial(Bucket? used)
+        {
+            var trial = new TrialRestore(
+                options.Restore.IsTrial, () => used is { Options.ReadOnly: true, Ownership.IsCopy: true });
+            services.AddSingleton(trial);
+            if (trial.Warning is { } warning)
+            {
+                Storage.History.HistoryLog.Trial(loggers.CreateLogger("MailCluster.Store"), warning);
+            }
+        }
     }
 
     private sealed class Maintenance(BodyStorage storage) : BackgroundService

@@ -111,7 +111,7 @@ internal static class RemoteMail
             provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
             provider.GetRequiredService<MailTrace>(), provider.GetRequiredService<SourceLimits>(),
             provider.GetRequiredService<SenderStatusCheck>(), provider.GetRequiredService<ForwardingBudgets>(),
-            provider.GetRequiredService<UnbouncedMail>()));
+            provider.GetRequiredService<UnbouncedMail>(), provider.GetService<TrialRestore>()));
         services.AddSingleton<UnsentMailWatch>();
         services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
         services.AddSingleton(RecordsOf).AddSingleton(_ => HostsOf(options));

@@ -60,11 +60,19 @@ internal sealed class OutboundDispatcher(
     /// <summary>If null, forwarded and automatic mail has no limit.</summary>
     public ForwardingBudgets? Budgets { get; init; }
 
+    /// <summary>In a trial restore, all rows stay in the queue as they are.</summary>
+    public TrialRestore? Trial { get; init; }
+
     /// <summary>Defers or drops the rows that a suspension or a forwarding budget stops (invariant I13).</summary>
     /// <param name="rows">Copies of one message from one queue, with the same clearance.</param>
     /// <returns>The rows that may be sent, or the end of the attempt if nothing is to be sent now.</returns>
     public async ValueTask<(ImmutableArray<SpoolRow> Allowed, SendEnd? End)> AdmitAsync(ImmutableArray<SpoolRow> rows)
     {
+        if (Trial is { IsOn: true })
+        {
+            return ([], SendEnd.Untouched.Instance);
+        }
+
         var (allowed, end) = standings is null ? (rows, null) : await standings.DeferBlockedAsync(rows, this);
         if (end is not null || Budgets is null || !allowed.Any(ForwardingBudgets.MustCount))
         {

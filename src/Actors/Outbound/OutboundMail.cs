@@ -52,7 +52,8 @@ public sealed class OutboundMail
         ActorSystem system, Func<IRemoteTransport> transport, IOutboundStore store, ICommitter committer,
         SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes homes, OutboundTells tells,
         OutboundOptions options, OutboundMetrics metrics, ILoggerFactory log, MailTrace? trace, SourceLimits? limits,
-        SenderStatusCheck? standings, ForwardingBudgets? budgets = null, UnbouncedMail? unbounced = null)
+        SenderStatusCheck? standings, ForwardingBudgets? budgets = null, UnbouncedMail? unbounced = null,
+        TrialRestore? trial = null)
     {
         _tells = tells;
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
@@ -75,6 +76,7 @@ public sealed class OutboundMail
             metrics, trace, logger)
         {
             Budgets = budgets,
+            Trial = trial,
         };
         var parts = new DomainDependencies(
             _courier, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,

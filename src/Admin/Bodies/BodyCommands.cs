@@ -25,6 +25,11 @@ internal sealed class BodyCommands(Terminal terminal)
         Description = "The most mail to handle per second, such as 5M or 1G. Default: 20M",
     };
 
+    private readonly Option<bool> _restart = new("--restart")
+    {
+        Description = "Starts from the first body, instead of continuing an interrupted run",
+    };
+
     /// <summary>Each command gets the options of the target itself, because "accept-restore" has its own.</summary>
     public void AddTo(Command store)
     {
@@ -58,7 +63,7 @@ internal sealed class BodyCommands(Terminal terminal)
             "Moves stored mail to the object store or back, and applies Store.SealBodies to it, while the nodes run. "
             + "Run it again to continue after an interruption.")
         {
-            to, _rate,
+            to, _rate, _restart,
         };
         command.SetExamples("store move --to objects --rate 50M", "store move --to database");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -85,7 +90,7 @@ internal sealed class BodyCommands(Terminal terminal)
         var command = new Command(
             "audit", "Finds missing, damaged and orphaned objects. The exit status is 1 if mail is missing or damaged.")
         {
-            quick, delete, _rate,
+            quick, delete, _rate, _restart,
         };
         command.SetExamples("store audit", "store audit --quick --delete-orphans");
         command.SetAction(async (arguments, cancellationToken) =>
@@ -168,7 +173,7 @@ internal sealed class BodyCommands(Terminal terminal)
                 "", "Details");
         }
 
-        terminal.Line(summary);
+        terminal.Line(all.Resumed ? $"{summary} This includes an interrupted run; --restart starts anew." : summary);
     }
 
     /// <summary>Requests one step after another, and returns their sum.</summary>
@@ -183,19 +188,22 @@ internal sealed class BodyCommands(Terminal terminal)
                     ExitCode.Usage, $"--rate takes a size of at least 64K, such as 20M, not \"{text}\".");
         }
 
+        _ = query.Add("resume", arguments.GetValue(_restart) ? null : "true");
         using var client = _target.Connect(arguments);
         return await ProgressDisplay.RunAsync(terminal, description, arguments.GetValue(_json), async progress =>
         {
             var (after, bodies, bytes, findings) = ((string?)null, 0L, 0L, new List<StoreFindingView>());
+            var isResumed = false;
             do
             {
                 var step = await StepAsync(client, query.With("after", after), after is not null, cancellationToken);
                 (after, bodies, bytes) = (step.Next, bodies + step.Bodies, bytes + step.Bytes);
+                isResumed |= step.Resumed;
                 findings.AddRange(step.Findings);
                 progress((long)(step.Progress * ProgressSteps), ProgressSteps);
             }
             while (after is not null);
-            return new StoreStepView(null, 1, bodies, bytes, findings);
+            return new StoreStepView(null, 1, bodies, bytes, findings, isResumed);
         });
     }
 

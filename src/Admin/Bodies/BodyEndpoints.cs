@@ -8,7 +8,8 @@ internal static class BodyEndpoints
 {
     private const string InSteps =
         "Each request works for a few seconds. Repeat it with \"after\" set to the \"next\" of the response until that "
-        + "is null. \"rate\" limits the bytes of mail per second, and defaults to 20 MiB.";
+        + "is null. \"rate\" limits the bytes of mail per second, and defaults to 20 MiB. With \"resume\" and "
+        + "without \"after\", the response is the sum of an interrupted run, if there is one.";
 
     public static void Map(RouteGroupBuilder admin)
     {
@@ -18,14 +19,16 @@ internal static class BodyEndpoints
                     bodies.ShowAsync(caller, cancel).OkAsync())
             .Describe("showStore", "Shows where this node stores message bodies");
         api.MapPost("/store/move",
-                (string? to, string? after, long? rate, Caller caller, BodyOperations bodies,
-                    CancellationToken cancel) => bodies.MoveAsync(caller, to, after, rate, cancel).OkAsync())
+                (string? to, string? after, bool? resume, long? rate, Caller caller, BodyOperations bodies,
+                    CancellationToken cancel) =>
+                    bodies.MoveAsync(caller, to, new(after, resume == true), rate, cancel).OkAsync())
             .Describe("moveBodies", "Moves stored bodies to the object store or to the database", 409)
             .WithDescription($"\"to\" is objects or database. {InSteps}");
         api.MapPost("/store/audit",
-                (string? after, bool? quick, bool? deleteOrphans, long? rate, Caller caller, BodyOperations bodies,
-                    CancellationToken cancel) =>
-                    bodies.AuditAsync(caller, after, new(quick == true, deleteOrphans == true, rate), cancel).OkAsync())
+                (string? after, bool? resume, bool? quick, bool? deleteOrphans, long? rate, Caller caller,
+                    BodyOperations bodies, CancellationToken cancel) => bodies.AuditAsync(
+                        caller, new(after, resume == true), new(quick == true, deleteOrphans == true, rate), cancel)
+                        .OkAsync())
             .Describe("auditBodies", "Finds missing, damaged and orphaned objects", 409)
             .WithDescription(
                 $"{InSteps} \"quick\" only compares sizes. \"deleteOrphans\" has orphans deleted after "

@@ -26,7 +26,8 @@ internal sealed record StoreStepView(
     [property: Description("An estimate of the progress, from 0 to 1")] double Progress,
     [property: Description("The bodies that this step moved or found intact")] long Bodies,
     [property: Description("The original size of the bodies that this step worked on")] long Bytes,
-    IReadOnlyList<StoreFindingView> Findings);
+    IReadOnlyList<StoreFindingView> Findings,
+    [property: Description("True if the figures include those of an interrupted run")] bool Resumed = false);
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(StoreView))]

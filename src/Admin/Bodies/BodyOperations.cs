@@ -25,6 +25,7 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
         Refusal.Conflict("No object store", "Store.Objects is not set on this node.");
 
     private readonly BodyWalk _walk = new(storage, time);
+    private readonly SavedWalks _saved = new(storage.Bodies.Rows.Engine, time);
 
     public async Task<Outcome<StoreView>> ShowAsync(Caller caller, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadHost) is { } denied ? denied : new StoreView(
@@ -36,8 +37,9 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
                 : null);
 
     public async Task<Outcome<StoreStepView>> MoveAsync(
-        Caller caller, string? to, string? after, long? rate, CancellationToken cancellationToken)
+        Caller caller, string? to, WalkPosition position, long? rate, CancellationToken cancellationToken)
     {
+        var after = position.After;
         var refusal = caller.Require(Permission.ChangeHost) ?? Check(after, rate) ?? to switch
         {
             ToObjects => await RequireWritableAsync(cancellationToken),
@@ -50,13 +52,16 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
         }
 
         await (after is null ? RecordAsync(caller, "store.move", to!, cancellationToken) : Task.CompletedTask);
-        return await StepAsync(async () =>
-            ViewOf(await _walk.MoveAsync(to == ToObjects, IdOf(after) ?? 0, rate ?? DefaultRate, cancellationToken)));
+        return await StepAsync("move", to!, position, RunAsync, cancellationToken);
+
+        async Task<StoreStepView> RunAsync() =>
+            ViewOf(await _walk.MoveAsync(to == ToObjects, IdOf(after) ?? 0, rate ?? DefaultRate, cancellationToken));
     }
 
     public async Task<Outcome<StoreStepView>> AuditAsync(
-        Caller caller, string? after, StoreAuditRequest request, CancellationToken cancellationToken)
+        Caller caller, WalkPosition position, StoreAuditRequest request, CancellationToken cancellationToken)
     {
+        var after = position.After;
         var isListing = storage.Bucket is not null && after?.StartsWith(Listing, StringComparison.Ordinal) == true;
         if ((caller.Require(Permission.ChangeHost) ?? Check(isListing ? null : after, request.Rate)
             ?? (request.DeletesOrphans ? await RequireWritableAsync(cancellationToken) : null)) is { } refusal)
@@ -64,7 +69,10 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
             return refusal;
         }
 
-        return await StepAsync(async () =>
+        return await StepAsync(
+            "audit", $"{request.IsQuick} {request.DeletesOrphans}", position, RunAsync, cancellationToken);
+
+        async Task<StoreStepView> RunAsync()
         {
             if (isListing)
             {
@@ -74,7 +82,7 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
             var step = ViewOf(await _walk.AuditAsync(
                 request.IsQuick, IdOf(after) ?? 0, request.Rate ?? DefaultRate, cancellationToken));
             return step with { Next = step.Next ?? (storage.Bucket is null ? null : Listing) };
-        });
+        }
     }
 
     public async Task<Outcome<StoreView>> ClaimAsync(Caller caller, bool isForced, CancellationToken cancellationToken)
@@ -117,11 +125,15 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
     private static Refusal Unavailable(Exception failure) =>
         new(RefusalKind.Unavailable, "The store is unavailable", failure.Message);
 
-    private static async Task<Outcome<StoreStepView>> StepAsync(Func<Task<StoreStepView>> step)
+    private async Task<Outcome<StoreStepView>> StepAsync(
+        string command, string options, WalkPosition position, Func<Task<StoreStepView>> step,
+        CancellationToken cancellationToken)
     {
+        var (_, objects, sealsAll) = storage.Settings;
+        var walk = new ResumableWalk(_saved, command, $"{options} {sealsAll} {objects?.ReadOnly} {objects?.Location}");
         try
         {
-            return await step();
+            return await walk.StepAsync(position, step, cancellationToken);
         }
         catch (Exception failure) when (failure is StoreUnavailableException or ObjectStoreException)
         {
@@ -160,12 +172,13 @@ internal sealed class BodyOperations(BodyStorage storage, AuditLog log, TimeProv
     private async Task<Refusal?> RequireWritableAsync(CancellationToken cancellationToken)
     {
         await storage.CheckAsync(cancellationToken);
-        return storage.Bucket?.State.IsWritable == true ? null : NotWritable();
+        return storage.Bucket?.State.MayWrite == true ? null : NotWritable();
     }
 
     private Refusal NotWritable() => storage.Bucket is not { } bucket ? NoObjects
         : bucket.Options.ReadOnly
-            ? Refusal.Conflict("The object store is read-only", "Store.Objects.ReadOnly is set on this node.")
+            ? Refusal.Conflict(
+                "The object store is read-only", "Store.Objects.ReadOnly or Restore.Trial is set on this node.")
         : new(RefusalKind.Unavailable, "The object store cannot be used", bucket.State.Problem ?? "Try again.");
 
     private async Task RecordAsync(Caller caller, string action, string target, CancellationToken cancellationToken)

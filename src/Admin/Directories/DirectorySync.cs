@@ -12,7 +12,8 @@ namespace MailCluster.Admin.Directories;
 /// <summary>Runs syncs: it reads the whole directory, makes a plan, and then writes the plan in batches.</summary>
 internal sealed class DirectorySync(
     TenantDirectoryStore directories, DirectorySyncStore store, DirectoryClient client, DirectoryMetrics metrics,
-    DirectorySchedule schedule, TimeProvider time, ILogger<DirectorySync> log) : IAsyncDisposable
+    DirectorySchedule schedule, TimeProvider time, ILogger<DirectorySync> log, TrialRestore? trial = null)
+    : IAsyncDisposable
 {
     /// <summary>Syncs at once on this node. Each holds a whole directory in memory.</summary>
     public const int RunningMax = 8;
@@ -27,6 +28,11 @@ internal sealed class DirectorySync(
     public async Task<Outcome<SyncReport>> RunAsync(
         Caller caller, TenantId tenant, SyncRequest request, bool isScheduled)
     {
+        if (!request.DryRun && trial?.Warning is { } warning)
+        {
+            return Refusal.Conflict("Directory syncs are off", warning);
+        }
+
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!_running.TryAdd(tenant, ended.Task))
         {

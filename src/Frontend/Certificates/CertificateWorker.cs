@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Certificates;
 /// <summary>Claims the certificates that are due and runs their steps, several at a time. Every node has one.</summary>
 internal sealed class CertificateWorker(
     CertificateClaims claims, AcmeAccountStore accounts, CertificateSteps steps, AcmeMetrics metrics, TimeProvider time,
-    ILogger<CertificateWorker> log)
+    ILogger<CertificateWorker> log, TrialRestore? trial = null)
 {
     /// <summary>Another node resumes the work this long after the last sign of life.</summary>
     public static readonly TimeSpan ClaimDuration = TimeSpan.FromSeconds(15);
@@ -71,6 +71,12 @@ internal sealed class CertificateWorker(
     /// <summary>Claims the most urgent row. If there is none, returns when there will be one.</summary>
     public async Task<(CertificateRow? Row, DateTimeOffset Next)> ClaimAsync(CancellationToken cancellationToken)
     {
+        if (trial is { IsOn: true })
+        {
+            // Every request to the CA is made under a claim.
+            return (null, DateTimeOffset.MaxValue);
+        }
+
         var account = await accounts.FindAsync(cancellationToken);
         var next = DateTimeOffset.MaxValue;
         foreach (var queue in Enum.GetValues<CertificateQueue>())

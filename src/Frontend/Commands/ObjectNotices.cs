@@ -25,5 +25,7 @@ internal static class ObjectNotices
                 "This store only reads objects for now. If it replaces the previous store, run \"mailcluster store "
                 + "claim\" once a node is running. Do not run that in a trial restore.");
         }
+
+        terminal.Line("If this is only a trial, set Restore.Trial first, or the node sends the queued mail again.");
     }
 }

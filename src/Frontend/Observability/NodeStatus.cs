@@ -12,7 +12,7 @@ namespace MailCluster.Frontend.Observability;
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
     ClusterNode? cluster = null, UnsentMailWatch? unsent = null, StoreEncryption? encryption = null,
-    Storage.Bodies.ObjectStoreState? objects = null)
+    Storage.Bodies.ObjectStoreState? objects = null, TrialRestore? trial = null)
 {
     private volatile bool _isServing;
     private volatile bool _isDraining;
@@ -64,9 +64,9 @@ internal sealed class NodeStatus(
         .. certificates.Advice,
     ];
 
-    /// <summary>Reported whether the node is ready or degraded: waiting mail, the master key, the objects.</summary>
+    /// <summary>Reported for a ready or degraded node: a trial, waiting mail, the master key, the objects.</summary>
     public IReadOnlyList<string> Warnings =>
-        [.. new[] { unsent?.Warning, encryption?.Warning, objects?.Warning }.OfType<string>()];
+        [.. new[] { trial?.Warning, unsent?.Warning, encryption?.Warning, objects?.Warning }.OfType<string>()];
 
     /// <summary>True if a listener now serves clients whose cluster-wide limits cannot be checked.</summary>
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit

@@ -139,7 +139,7 @@ public sealed record MailClusterOptions
                 "The message trace, which records what happened to each message.", TraceOptions.Read),
             Audit = reader.Section("Audit", "The audit log, which records who changed what.", AuditOptions.Read),
             Restore = reader.Section("Restore",
-                "The backups from which the admin API and the console can restore a tenant or a mailbox.",
+                "Trial restores, and the backups from which the admin API and the console restore a tenant or mailbox.",
                 RestoreOptions.Read),
             BackPressure = reader.Section("BackPressure",
                 "The thresholds at which an overloaded node rejects new mail or new "

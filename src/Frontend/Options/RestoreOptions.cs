@@ -7,13 +7,21 @@ internal sealed record RestoreOptions(string? Directory, ImmutableArray<RestoreD
 {
     public static RestoreOptions None { get; } = new(null, []);
 
+    public bool IsTrial { get; init; }
+
     public static RestoreOptions Read(OptionReader reader)
     {
         var options = new RestoreOptions(
             reader.OptionalText("Directory",
                 "A directory with files that `mailcluster backup` wrote. The node's user must be able to read them."),
             reader.Sections("Databases", "[]", "Restored copies of a PostgreSQL database. They are only read.", [],
-                RestoreDatabaseOptions.Read));
+                RestoreDatabaseOptions.Read))
+        {
+            IsTrial = reader.Flag("Trial", false,
+                "Runs a restored copy beside the live store: the node sends no mail, orders no certificate, syncs no "
+                + "directory and changes no object. It is implied if Store.Objects.ReadOnly is set and the database "
+                + "does not own the bucket."),
+        };
         if (options.Databases.DistinctBy(static database => database.Name).Count() < options.Databases.Length)
         {
             reader.Fault("Databases", "a different Name for each database");

@@ -17,6 +17,8 @@ internal sealed class BodyKeys(SecretProtector secrets) : IKeyWrapper
     /// <summary>False until every node of the cluster has the master key.</summary>
     public bool CanSeal => secrets.Encrypts;
 
+    public bool HasKey => secrets.HasKey;
+
     public byte[] Wrap(ReadOnlySpan<byte> key) => CanSeal
         ? secrets.Protect(Column, key) : throw new InvalidOperationException("The store has no data key.");
 

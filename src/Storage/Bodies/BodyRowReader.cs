@@ -15,6 +15,12 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
     /// <summary>The opened descriptors of the large bodies that are being read, at about 17 KiB each.</summary>
     private readonly BoundedCache<long, (SealedBody Body, string Name)> _open = new(256, TimeSpan.FromMinutes(1), time);
 
+    /// <summary>
+    /// The ranges in which reads of large bodies have found damage. A later read tries that range first, so that it
+    /// fails before its response has begun.
+    /// </summary>
+    private readonly BoundedCache<long, (long Start, long End)> _damaged = new(4096, TimeSpan.FromDays(1), time);
+
     public FrameReader Frames => frames;
 
     public async ValueTask<int> ReadAsync(
@@ -100,7 +106,7 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         }
         catch (ObjectStoreException failure)
         {
-            throw Report(body, failure);
+            throw Report(row, failure);
         }
     }
 
@@ -117,9 +123,15 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         }
         catch (ObjectStoreException failure)
         {
+            if (failure.Fault != ObjectFault.Unavailable && row.Name is not null && !_damaged.TryGet(row.Id, out _))
+            {
+                _open.Remove(row.Id);
+                _damaged.Set(row.Id, (offset, Math.Min(offset + destination.Length, row.Octets)));
+            }
+
             var now = failure.Fault != ObjectFault.Missing ? row
                 : await FindAsync(row.Id, offset, destination.Length, cancellationToken).ConfigureAwait(false);
-            return (now.IsSealed, now.Name) == (row.IsSealed, row.Name) ? throw Report(row.Id, failure)
+            return (now.IsSealed, now.Name) == (row.IsSealed, row.Name) ? throw Report(row, failure)
                 : await ReadAsync(now, offset, destination, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -129,7 +141,19 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
     {
         if (row.IsSealed)
         {
-            var body = frames.Open(row.Id, row.Head);
+            var body = await frames.OpenAsync(row, cancellationToken).ConfigureAwait(false);
+            if (offset + destination.Length > body.Inline.Length && _damaged.TryGet(row.Id, out var range))
+            {
+                for (var at = range.Start; at < range.End + SealedBody.FrameOctets; at += SealedBody.FrameOctets)
+                {
+                    _ = await frames.ReadAsync(
+                        body, row.Name, Math.Min(at, range.End - 1), new byte[1], cancellationToken)
+                        .ConfigureAwait(false);
+                }
+
+                _damaged.Remove(row.Id);
+            }
+
             var count = await frames.ReadAsync(body, row.Name, offset, destination, cancellationToken)
                 .ConfigureAwait(false);
             if (row.Name is not null && offset + count > body.Inline.Length && offset + count < body.Octets)
@@ -167,9 +191,16 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         return wanted;
     }
 
-    private StoreUnavailableException Report(long body, ObjectStoreException failure)
+    private StoreUnavailableException Report(BodyRow row, ObjectStoreException failure)
     {
-        var problem = FormattableString.Invariant($"The body of message {body:X} cannot be read. {failure.Message}");
+        if (failure.Fault == ObjectFault.Missing && row.Name is { } name && !ObjectNames.IsInDatabase(name)
+            && frames.State is { IsChecked: false, Problem: { } doubt })
+        {
+            // An object is not lost if this is the wrong bucket, or one that is still being copied back.
+            failure = new(ObjectFault.Unavailable, $"{failure.Message} {doubt}", failure);
+        }
+
+        var problem = FormattableString.Invariant($"The body of message {row.Id:X} cannot be read. {failure.Message}");
         frames.Metrics?.ReadFailed(failure.Fault);
         if (failure.Fault != ObjectFault.Unavailable)
         {

@@ -79,7 +79,10 @@ internal sealed class BodyStorage : IDisposable
         }
 
         Bodies.Use(
-            new(Bodies.Rows, _writer.Keys, Bucket?.Objects, Bucket is null ? null : _files, _metrics),
+            new(Bodies.Rows, _writer.Keys, Bucket?.Objects, Bucket is null ? null : _files, _metrics)
+            {
+                State = Bucket?.State,
+            },
             writes ? new(_sealer, _files, committer, _time, _log) : null);
         if (Settings.SealsAll)
         {
@@ -142,7 +145,9 @@ internal sealed class BodyStorage : IDisposable
         try
         {
             Bucket?.State.Report(
-                await Bucket.Ownership.RenewAsync(Bucket.Options.ReadOnly, cancellationToken).ConfigureAwait(false));
+                await Bucket.Ownership.RenewAsync(Bucket.Options.ReadOnly, cancellationToken).ConfigureAwait(false),
+                hasBacklog: Bucket.State.Problem is not null
+                    && await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false) > 0);
         }
         catch (ObjectStoreException failure)
         {

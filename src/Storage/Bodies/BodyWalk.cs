@@ -53,7 +53,7 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
         try
         {
             var frames = storage.Bodies.Reader.Frames;
-            var opened = frames.Open(row.Id, row.Head);
+            var opened = await frames.OpenAsync(row, cancellationToken).ConfigureAwait(false);
             await (row.Name is null ? Task.CompletedTask
                 : frames.CheckAsync(opened, row.Name, isQuick, cancellationToken)).ConfigureAwait(false);
             return true;

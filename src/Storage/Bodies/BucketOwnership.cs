@@ -41,6 +41,15 @@ internal sealed class BucketOwnership(
 
     private static readonly OwnerMarker Unreadable = new("", "", "", 0, default);
 
+    private volatile bool _isCopy;
+    private volatile bool _hasSeenMarker;
+
+    /// <summary>
+    /// True if another database owns the bucket. Until a marker has been read, it is true if a restore was accepted
+    /// since this database last wrote one. So an outage neither stops a live cluster's mail nor starts that of a copy.
+    /// </summary>
+    public bool IsCopy => _isCopy;
+
     /// <summary>The id of the store. It is known after the first check.</summary>
     public string Store { get; private set; } = "";
 
@@ -64,6 +73,11 @@ internal sealed class BucketOwnership(
         var marker = await ReadMarkerAsync(objects, cancellationToken).ConfigureAwait(false);
         var own = await IdentifyAsync(cancellationToken).ConfigureAwait(false);
         var problem = Judge(marker, own);
+        if (marker is not null && marker != Unreadable)
+        {
+            (_hasSeenMarker, _isCopy) = (true, problem is not null);
+        }
+
         if (problem is null && !isReadOnly)
         {
             await WriteAsync(own, 1, cancellationToken).ConfigureAwait(false);
@@ -110,6 +124,11 @@ internal sealed class BucketOwnership(
         var own = await engine.ReadAsync(session => ReadAsync(session, sqliteDirectory), cancellationToken)
             .ConfigureAwait(false);
         Store = own.Store;
+        if (!_hasSeenMarker)
+        {
+            _isCopy = own.MarkerHistory is not null && own.MarkerHistory != own.History;
+        }
+
         return own;
     }
 
@@ -134,8 +153,11 @@ internal sealed class BucketOwnership(
             : await session.FindAsync(OfPostgres, static row => row.Text(0)).ConfigureAwait(false);
         return (await session.FindAsync(
             "SELECT (SELECT id FROM history ORDER BY number LIMIT 1), "
-            + "(SELECT id FROM history ORDER BY number DESC LIMIT 1), generation, has_marker FROM body_store",
-            row => new Identity(row.Text(0), row.Text(1), database!, row.Number(2), row.Number(3) != 0))
+            + "(SELECT id FROM history ORDER BY number DESC LIMIT 1), generation, has_marker, marker_history "
+            + "FROM body_store",
+            row => new Identity(
+                row.Text(0), row.Text(1), database!, row.Number(2), row.Number(3) != 0,
+                row.IsNull(4) ? null : row.Text(4)))
             .ConfigureAwait(false))!;
     }
 
@@ -168,14 +190,15 @@ internal sealed class BucketOwnership(
             MarkerName,
             new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(marker, OwnerMarkerJson.Default.OwnerMarker)),
             cancellationToken).ConfigureAwait(false);
-        if (!own.HasMarker)
+        if (!own.HasMarker || own.MarkerHistory != own.History)
         {
             _ = await engine.WriteAsync(
-                static session => session.RunAsync("UPDATE body_store SET has_marker = 1"), cancellationToken)
-                .ConfigureAwait(false);
+                session => session.RunAsync("UPDATE body_store SET has_marker = 1, marker_history = $1", own.History),
+                cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>The identity that a database writes into the marker.</summary>
-    internal sealed record Identity(string Store, string History, string Database, long Generation, bool HasMarker);
+    internal sealed record Identity(
+        string Store, string History, string Database, long Generation, bool HasMarker, string? MarkerHistory);
 }

@@ -24,6 +24,17 @@ internal sealed class FrameReader(
 
     public ObjectMetrics? Metrics => metrics;
 
+    /// <summary>Null if this node has no object store.</summary>
+    public ObjectStoreState? State { get; init; }
+
+    /// <summary>Works like <see cref="Open"/>, and tells a discarded key from one that only this node lacks.</summary>
+    public async ValueTask<SealedBody> OpenAsync(BodyRow row, CancellationToken cancellationToken) =>
+        keys.HasKey || await rows.Engine.ReadAsync(
+            static session => session.NumberAsync("SELECT count(*) FROM data_key"), cancellationToken)
+            .ConfigureAwait(false) > 0
+            ? Open(row.Id, row.Head)
+            : throw new ObjectStoreException(ObjectFault.Damaged, "Its master key was discarded.");
+
     public SealedBody Open(long body, byte[] descriptor)
     {
         try

@@ -49,7 +49,7 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
     /// <summary>True if large bodies belong in the object store, even if it is unavailable now.</summary>
     public bool WantsObjects => bucket is { Options.ReadOnly: false };
 
-    public bool CanPut => bucket is { State.IsWritable: true };
+    public bool CanPut => bucket is { State.MayWrite: true };
 
     /// <exception cref="IOException">The temporary file cannot be written.</exception>
     public async Task<SealedFile> SealAsync(long body, long octets, BodySource read)
@@ -73,16 +73,17 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
     public async Task<string> PutAsync(
         SealedFile file, Func<ISqlSession, string, ValueTask<int>>? alongside, CancellationToken cancellationToken)
     {
-        var name = ObjectNames.InObjectStore(bucket!.Ownership.Store, file.Body);
+        var (name, octets) = (ObjectNames.InObjectStore(bucket!.Ownership.Store, file.Body), file.Frames.Length);
         await BeginAsync(name, alongside, cancellationToken).ConfigureAwait(false);
         try
         {
             await bucket.Objects.PutAsync(name, file.Frames, cancellationToken).ConfigureAwait(false);
+            bucket.State.Written(octets);
             return name;
         }
         catch (ObjectStoreException failure)
         {
-            bucket.State.Report(failure.Message);
+            bucket.State.WriteFailed(failure.Message, octets);
             throw;
         }
     }

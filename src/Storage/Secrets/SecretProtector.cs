@@ -23,6 +23,8 @@ internal sealed class SecretProtector
     /// <summary>True if new secrets are encrypted.</summary>
     public bool Encrypts => _encrypts;
 
+    public bool HasKey => _key is not null;
+
     /// <summary>Not null if another node turned encryption on while this one had no key.</summary>
     public string? Problem => Volatile.Read(ref _lacksKey) == 0 ? null : NoKey;
 

@@ -246,6 +246,47 @@ public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing
         Assert.Equal(refusal is null ? 2 : 1, (await Objects.ListAsync(prefix, null, Token)).Count);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_read_only_node_knows_whether_it_is_a_copy_even_during_an_outage(bool isRestored)
+    {
+        await Engine.QueryAsync(isRestored ? "INSERT INTO history (number, id) VALUES (2, 'restored')" : "SELECT 1");
+
+        await sealing.DuringOutageAsync(() => ConfigureAsync(sealing.Options with { ReadOnly = true }));
+        Assert.Equal(isRestored, Storage.Bucket!.Ownership.IsCopy);
+        await Storage.CheckAsync(Token);
+        Assert.Equal(isRestored, Storage.Bucket.Ownership.IsCopy);
+    }
+
+    [Fact]
+    public async Task Damage_in_a_late_frame_fails_the_next_read_at_its_start_until_it_is_repaired()
+    {
+        await ConfigureAsync(sealing.Options with { CacheSize = 0 });
+        var mail = await DeliverAsync(Large);
+        var stored = Assert.Single(await ListAsync());
+        await RewriteAsync(stored, Flip);
+
+        Assert.Equal(ObjectFault.Damaged, await FaultAsync(mail));
+        await Assert.ThrowsAsync<StoreUnavailableException>(
+            () => Store.Bodies.ReadAsync(mail.Id, 0, new byte[BodyLayout.HeadOctetsMax], Token).AsTask());
+        await RewriteAsync(stored, Flip);
+        await AssertReadsAsync(mail);
+
+        static byte[] Flip(byte[] octets) => [.. octets[..^50], (byte)~octets[^50], .. octets[^49..]];
+    }
+
+    [Fact]
+    public async Task A_missing_object_is_not_lost_while_the_bucket_is_unclaimed()
+    {
+        var mail = await DeliverAsync(Large);
+        await Objects.DeleteAsync(Assert.Single(await ListAsync()).Name, Token);
+        await Engine.QueryAsync("INSERT INTO history (number, id) VALUES (2, 'restored')");
+        await ConfigureAsync(sealing.Options with { CacheSize = 0 });
+
+        Assert.Equal(ObjectFault.Unavailable, await FaultAsync(mail));
+    }
+
     /// <summary>The staging has no committer, so the test fails if it queues a discard.</summary>
     [Fact]
     public async Task A_replaced_body_leaves_no_discard_that_could_delete_the_new_one()

@@ -82,6 +82,8 @@ internal sealed class OutboundRun : IDisposable
 
     public QuietMeters Meters => _meters;
 
+    public bool IsTrial { get; set; }
+
     /// <summary>The NOTIFY= parameter for the recipients of later messages.</summary>
     public NotifyOn Notify { get; set; }
 
@@ -140,7 +142,7 @@ internal sealed class OutboundRun : IDisposable
             NullLoggerFactory.Instance, answers: new DeliveryAnswers(reports, null, spool, Scheduler.Time));
         Queue = new OutboundMail(
             system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, tells, _options,
-            metrics, NullLoggerFactory.Instance, Trace, limits);
+            metrics, NullLoggerFactory.Instance, Trace, limits, standings: null, trial: new(false, () => IsTrial));
     }
 
     /// <summary>Submits a message from Alice, as a mail client would.</summary>

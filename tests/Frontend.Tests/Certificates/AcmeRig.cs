@@ -100,6 +100,7 @@ internal sealed class AcmeRig : IAsyncDisposable
         services.AddSingleton<TimeProvider>(Clock).AddSingleton<ISqlEngine>(Engine).AddSingleton(protector)
             .AddSingleton(Store.Directory).AddSingleton(Store.Tenants).AddSingleton<DnsMetrics>()
             .AddSingleton(new DnsOptions { Servers = [Dns.EndPoint], Tries = 1, Timeout = TimeSpan.FromSeconds(60) });
+        services.AddSingleton(new TrialRestore(options.Restore.IsTrial));
         services.AddAcme(options);
         services.AddSingleton(new AcmeHttp(Ca, Clock));
         services.AddSingleton<CallerDirectory>().AddSingleton<CertificateStore>().AddSingleton<CertificateOperations>();

@@ -70,6 +70,14 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_trial_restore_is_a_warning()
+    {
+        Set("Restore:Trial", true);
+
+        (await DoctorAsync()).AssertProblem("trial", "warning", "sends no mail");
+    }
+
+    [Fact]
     public async Task A_correct_host_has_only_the_warning_that_its_node_is_stopped_and_is_not_changed()
     {
         var before = await File.ReadAllBytesAsync(DatabaseFile, Cancelled);

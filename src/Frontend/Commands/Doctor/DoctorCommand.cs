@@ -96,6 +96,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(MasterKeyCheck.Name, await masterKey.RunAsync(database.Store, cancellationToken));
         report.Add(
             ObjectStoreCheck.Name, await new ObjectStoreCheck(context).RunAsync(database.Store, cancellationToken));
+        report.Add(TrialCheck.Name, await TrialCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(DiskCheck.Name, await DiskCheck.RunAsync(context, database.Store?.ReusableBytes ?? 0));
         report.Add(PortCheck.Name, await PortCheck.RunAsync(context, cancellationToken));
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));

@@ -64,7 +64,7 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
                 ? BodyStorage.DirectoryOf(context.DataDirectory) : null;
             var problem = store is null ? null : await BucketOwnership.InspectAsync(
                 objects, read => store.ReadAsync(read, cancellationToken), sqliteDirectory, cancellationToken);
-            return options.ReadOnly
+            return options.ReadOnly || context.Options.Restore.IsTrial
                 ? Finding.Warning(
                     location, $"The node only reads objects, and keeps new bodies in the database. {problem}".TrimEnd(),
                     "Turn off Store.Objects.ReadOnly, unless this is a trial restore.")
