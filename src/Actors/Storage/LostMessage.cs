@@ -27,7 +27,7 @@ internal static class LostMessage
             Invariant($"X-MailCluster-Lost: {body.Value:X}"),
             "",
             "The content of this message is lost: the mail server can no longer read it.",
-            Invariant($"Ask your administrator whether a backup has message {body.Value:X}."),
+            "Ask your administrator whether a backup has it.",
             "If not, you can delete this notice.",
             "",
             .. await QuoteHeaderAsync(bodies, body),
