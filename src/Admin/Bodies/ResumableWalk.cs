@@ -1,7 +1,7 @@
 using System.Text.Json;
 using MailCluster.Storage.Bodies;
 
-namespace MailCluster.Frontend.Admin;
+namespace MailCluster.Admin.Bodies;
 
 /// <param name="After">The "next" of the previous step, or null for the first step.</param>
 /// <param name="Resumes">The first step returns the sum of an interrupted run, if there is one.</param>

@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Tests.Certificates;
 using MailCluster.Frontend.Tests.Setup;
