@@ -10,7 +10,7 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 {
     internal bool IsTenantSuspended { get; init; }
 
-    /// <summary>The stored form of the domain's <see cref="JunkControl.RelayTarget"/>, or null if it has none.</summary>
+    /// <summary>The stored form of the domain's <see cref="JunkControl.RelayTarget"/>, or null for none.</summary>
     internal string? Relay { get; init; }
 }
 

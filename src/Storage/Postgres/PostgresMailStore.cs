@@ -279,7 +279,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, _time));
         Removed = removed;
         Passwords = new PasswordStore(engine, _time);
-        var spool = new PostgresSpoolStore(pool, new PostgresIds(IdBlocks.Spool, spooled, pool), _spool);
+        var spool = new SpoolStore(
+            engine, new PostgresIds(IdBlocks.Spool, spooled, pool).Next, () => _spool.Value, isSqlite: false);
         Spool = spool;
         Quotas = new QuotaStore(engine);
         Folders = new FolderStore(engine);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Npgsql;
-using NpgsqlTypes;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -8,7 +7,7 @@ namespace MailCluster.Storage.Postgres;
 internal static class Sql
 {
     /// <param name="values">
-    /// The values of $1, $2, …: text, numbers, bytes or arrays. Use <see cref="Null"/> for a typed null.
+    /// The values of $1, $2, …: text, numbers, bytes, arrays or null.
     /// </param>
     public static NpgsqlCommand Of(NpgsqlConnection connection, string sql, params ReadOnlySpan<object?> values)
     {
@@ -22,9 +21,6 @@ internal static class Sql
 
         return command;
     }
-
-    public static object Null(object? value, NpgsqlDbType type) =>
-        new NpgsqlParameter { NpgsqlDbType = type, Value = value ?? DBNull.Value };
 
     public static async ValueTask<int> RunAsync(
         NpgsqlConnection connection, string sql, CancellationToken cancellationToken, params object?[] values)

@@ -65,8 +65,9 @@ public sealed class SqliteMailStore : IMailStore
             memory.File, new StorePosition(memory.History, SqliteHistory.Node, 0, 0, default), () => _writer.Position,
             time);
         Mailboxes = new SqliteMailboxStore(_readers);
-        var spool = new SqliteSpoolStore(
-            _readers, new LeasedIds(IdBlocks.Spool, first.Spool, _lane.TryEnqueue), _writer);
+        var spool = new SpoolStore(
+            engine, new LeasedIds(IdBlocks.Spool, first.Spool, _lane.TryEnqueue).Next, () => _writer.Spooled,
+            isSqlite: true);
         Spool = spool;
         Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, time));
         Passwords = new PasswordStore(engine, time);
