@@ -50,7 +50,7 @@ internal static class ActivityCommand
 
     private static Command Logins(Terminal terminal, AdminTarget target)
     {
-        var address = new Argument<string>("address") { Description = "The user's address" };
+        var address = CommandArguments.User();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("logins", "Lists where a user has recently logged in from") { address, json };
         command.SetExamples("user logins ann@example.test");

@@ -81,7 +81,7 @@ internal static class AliasCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var domain = CommandArguments.Domain();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the aliases of a domain") { domain, json };
         command.SetExamples("alias list example.test");

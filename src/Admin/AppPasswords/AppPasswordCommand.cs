@@ -11,13 +11,11 @@ internal static class AppPasswordCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "app-password", "Manages passwords for single devices, which can be revoked one by one", Add, List, Revoke);
 
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
-
     private static string PathOf(string address) => $"users/{AdminClient.Escape(address)}/app-passwords";
 
     private static Command Add(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var name = new Argument<string>("name") { Description = "The device or program, such as phone" };
         var command = new Command("add", "Creates an app password and shows it once") { address, name };
         command.SetExamples("app-password add ann@example.test phone");
@@ -33,7 +31,7 @@ internal static class AppPasswordCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists a user's app passwords and when each was last used") { address, json };
         command.SetExamples("app-password list ann@example.test");
@@ -51,7 +49,7 @@ internal static class AppPasswordCommand
 
     private static Command Revoke(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var name = new Argument<string>("name") { Description = "The name, from 'app-password list'" };
         var command = new Command("revoke", "Revokes an app password") { address, name };
         command.SetExamples("app-password revoke ann@example.test phone");

@@ -13,7 +13,7 @@ internal static class ReplyCommand
 
     private static Command Reply(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var text = new Option<string?>("--text") { Description = "The text of the reply" };
         var subject = new Option<string?>("--subject")
         {
@@ -63,8 +63,6 @@ internal static class ReplyCommand
             }
         });
     }
-
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static void Show(Terminal terminal, string user, ReplyView reply, bool isJson)
     {

@@ -24,8 +24,6 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     public static string PathOf(string address) => $"users/{AdminClient.Escape(address)}/collections";
 
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
-
     private static Option<bool> Json() => new("--json") { Description = "Prints the result as JSON" };
 
     private Argument<string> Name() =>
@@ -36,7 +34,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command List(Terminal terminal, AdminTarget target)
     {
-        var (address, json) = (Address(), Json());
+        var (address, json) = (CommandArguments.User(), Json());
         var command = new Command("list", $"Lists a user's {kind.Noun()}s with their URLs") { address, json };
         command.SetExamples($"{kind.Word()} list ann@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -66,7 +64,8 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command Add(Terminal terminal, AdminTarget target)
     {
-        var (address, name) = (Address(), new Argument<string>("name") { Description = "The name that clients show" });
+        var (address, name) =
+            (CommandArguments.User(), new Argument<string>("name") { Description = "The name that clients show" });
         var command = new Command("add", $"Creates a further {kind.Noun()}") { address, name };
         command.SetExamples($"{kind.Word()} add ann@example.test {Example}");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -82,7 +81,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command Remove(Terminal terminal, AdminTarget target)
     {
-        var (address, name, confirmation) = (Address(), Name(), new Confirmation());
+        var (address, name, confirmation) = (CommandArguments.User(), Name(), new Confirmation());
         var command = new Command("remove", $"Deletes one {kind.Noun()} with all its items") { address, name };
         confirmation.AddTo(command);
         command.SetExamples($"{kind.Word()} remove ann@example.test {Example}");
@@ -97,7 +96,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command Invitations(Terminal terminal, AdminTarget target)
     {
-        var (address, name) = (Address(), Name());
+        var (address, name) = (CommandArguments.User(), Name());
         var command = new Command("invitations", "Chooses the calendar that takes new invitations") { address, name };
         command.SetExamples("calendar invitations ann@example.test Work");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -111,7 +110,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command Publish(Terminal terminal, AdminTarget target)
     {
-        var (address, name) = (Address(), OptionalName());
+        var (address, name) = (CommandArguments.User(), OptionalName());
         var busy = new Option<bool>("--busy") { Description = "Shows only the busy times, without any details" };
         var command = new Command("publish", "Prints a secret URL at which anybody can subscribe to a calendar")
         {
@@ -130,7 +129,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
 
     private Command Unpublish(Terminal terminal, AdminTarget target)
     {
-        var (address, name) = (Address(), OptionalName());
+        var (address, name) = (CommandArguments.User(), OptionalName());
         var only = new Option<string?>("--only") { Description = "Revokes only this URL. Default: both" };
         only.AcceptOnlyFromAmong(PublicationView.Full, PublicationView.Busy);
         var command = new Command("unpublish", "Revokes the secret URLs of a calendar") { address, name, only };
@@ -159,7 +158,7 @@ internal sealed class CollectionCommands(CollectionKind kind)
     private Command Export(Terminal terminal, AdminTarget target)
     {
         var extension = kind == CollectionKind.Calendar ? "ics" : "vcf";
-        var address = Address();
+        var address = CommandArguments.User();
         var file = new Argument<string>("file") { Description = "A new file on this machine" };
         var name = new Option<string>("--name")
         {

@@ -49,7 +49,7 @@ internal static class DiscoveryCommands
 
     private static Command MtaSts(Terminal terminal, AdminTarget target)
     {
-        var name = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var name = CommandArguments.Domain();
         var mode = new Option<string?>("--mode")
         {
             Description = "Sets the mode: testing, enforce, none, or default for Discovery.MtaStsMode",

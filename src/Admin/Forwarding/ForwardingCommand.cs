@@ -11,7 +11,7 @@ internal static class ForwardingCommand
 
     private static Command Forward(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var targets = new Argument<string[]>("to")
         {
             Description = "The addresses to forward to", Arity = ArgumentArity.ZeroOrMore,
@@ -59,8 +59,6 @@ internal static class ForwardingCommand
             Show(terminal, user, forwarding, arguments.GetValue(json));
         });
     }
-
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 
     private static void Show(Terminal terminal, string user, ForwardingView forwarding, bool isJson)
     {

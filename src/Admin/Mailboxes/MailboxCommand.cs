@@ -12,7 +12,7 @@ internal static class MailboxCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var address = new Argument<string>("address") { Description = "The user's address" };
+        var address = CommandArguments.User();
         var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows the number and size of the messages in a mailbox") { address, json };
         command.SetExamples("mailbox show ann@example.test");

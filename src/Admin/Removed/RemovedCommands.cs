@@ -16,7 +16,7 @@ internal static class RemovedCommands
 
     private static Command ListMessages(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("removed", "Lists removed messages that can be restored") { address, json };
         command.SetExamples("mailbox removed ann@example.test");
@@ -37,7 +37,7 @@ internal static class RemovedCommands
 
     private static Command RestoreMessages(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var messages = new Argument<string[]>("message")
         {
             Description = "The message ids, from 'mailbox removed' or the 250 reply. Default: all",
@@ -65,7 +65,7 @@ internal static class RemovedCommands
 
     private static Command RestoreUser(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var command = new Command("restore", "Restores a removed user with the mailbox and all settings") { address };
         command.SetExamples("user restore ann@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -78,7 +78,7 @@ internal static class RemovedCommands
 
     private static Command ListUsers(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var domain = CommandArguments.Domain();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("removed", "Lists removed users who can be restored") { domain, json };
         command.SetExamples("user removed example.test");
@@ -91,6 +91,4 @@ internal static class RemovedCommands
                 "There are no removed users to restore."));
         });
     }
-
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
 }

@@ -76,7 +76,7 @@ internal static class RenameCommands
 
     private static Command Move(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var domain = CommandArguments.Domain();
         var tenant = new Argument<string>("tenant") { Description = "The existing tenant that gets the domain" };
         var confirmation = new Confirmation();
         var command =

@@ -38,12 +38,11 @@ internal static class SearchCommand
     {
         var text = new Argument<string>("text") { Description = "A part of the name, in any letter case" };
         var tenant = new Option<string?>("--tenant") { Description = "Searches only this tenant" };
-        var json = new Option<bool>("--json") { Description = "Prints a JSON array" };
+        var json = JsonOption.ForArray(terminal);
         var command = new Command(kind, $"Lists the {kind} whose name contains a text") { text, tenant, json };
         command.SetExamples($"search {kind} example");
-        command.SetAction(async (arguments, cancellationToken) =>
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            using var client = target.Connect(arguments);
             var query = new UrlQuery($"search/{kind}").Add("text", arguments.GetRequiredValue(text))
                 .Add("tenant", arguments.GetValue(tenant));
             var rows = new List<T>();
@@ -56,15 +55,9 @@ internal static class SearchCommand
             }
             while (after is not null);
 
-            if (arguments.GetValue(json))
-            {
-                terminal.JsonList(rows, rowType);
-                return;
-            }
-
-            terminal.Table(headings, [.. rows.Select(cells)], "Nothing was found.");
+            json.PrintListOr(arguments, rows, rowType, () =>
+                terminal.Table(headings, [.. rows.Select(cells)], "Nothing was found."));
         });
-        return command;
     }
 
     private static Command Totals(Terminal terminal, AdminTarget target)

@@ -11,7 +11,7 @@ internal static class SecondFactorCommand
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
-        var address = new Argument<string>("address") { Description = "The user's address" };
+        var address = CommandArguments.User();
         var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Lists a user's second factors") { address, json };
         command.SetExamples("second-factor show ann@example.test");

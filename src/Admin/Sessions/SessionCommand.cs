@@ -8,11 +8,9 @@ internal static class SessionCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddToGroup("user", List, End);
 
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
-
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var json = JsonOption.ForObject(terminal);
         var command = new Command("sessions", "Lists a user's SMTP, POP3 and IMAP sessions on all nodes")
         {
@@ -53,7 +51,7 @@ internal static class SessionCommand
 
     private static Command End(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var id = new Option<string?>("--id") { Description = "Ends only this session, as 'user sessions' lists it" };
         var command = new Command("end-sessions", "Ends a user's sessions on all nodes") { address, id };
         command.SetExamples("user end-sessions ann@example.test");

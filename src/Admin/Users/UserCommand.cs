@@ -12,11 +12,9 @@ internal static class UserCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "user", "Manages users, their passwords, forwarding and replies", Add, List, SetPassword, Suspend, Remove);
 
-    private static Argument<string> Address() => new("address") { Description = "The user's address" };
-
     private static Command Add(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var password = new PasswordSource();
         var command = new Command("add", "Adds a user with a mailbox") { address };
         password.AddTo(command);
@@ -44,7 +42,7 @@ internal static class UserCommand
 
     private static Command List(Terminal terminal, AdminTarget target)
     {
-        var domain = new Argument<string>("domain") { Description = "The domain, such as example.test" };
+        var domain = CommandArguments.Domain();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the users of a domain") { domain, json };
         command.SetExamples("user list example.test");
@@ -71,7 +69,7 @@ internal static class UserCommand
 
     private static Command SetPassword(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var password = new PasswordSource();
         var command = new Command(
             "passwd", "Sets a user's password; prompts for it or generates one if none is given") { address };
@@ -93,7 +91,7 @@ internal static class UserCommand
 
     private static Command Suspend(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var undo = new Option<bool>("--undo") { Description = "Lets the user log in again" };
         var command = new Command("suspend", "Suspends a user; the stored mail is kept") { address, undo };
         command.SetExamples("user suspend ann@example.test", "user suspend ann@example.test --undo");
@@ -110,7 +108,7 @@ internal static class UserCommand
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
-        var address = Address();
+        var address = CommandArguments.User();
         var forGood = new Option<bool>("--for-good") { Description = "Deletes the user and the mail permanently" };
         var confirmation = new Confirmation();
         var command = new Command(
