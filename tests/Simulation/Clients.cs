@@ -166,6 +166,10 @@ internal sealed class Clients(World world)
         }
 
         world.Mail.Answered(body, verdict);
+        if (verdict != AcceptVerdict.Committed)
+        {
+            world.Failed("delivery");
+        }
     }
 
     private async Task CollectAsync(Connection connection, Chance chance)
@@ -207,6 +211,10 @@ internal sealed class Clients(World world)
                 () => connection.Parts.Maildrops.DeleteAsync(
                     snapshot.Mailbox, marked, CancellationToken.None).AsTask());
             world.Mail.QuitAnswered(snapshot.Mailbox, marked, isRemoved);
+            if (!isRemoved)
+            {
+                world.Failed("quit");
+            }
         }
         catch (AskFailedException)
         {

@@ -5,6 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Smtp;
 using MailCluster.Testing.Cluster;
 
 namespace MailCluster.Simulation;
@@ -31,9 +32,11 @@ internal sealed class FolderClients(World world)
                 continue;
             }
 
-            for (var i = chance.Between(1, 30); i > 0 && !session.Process.IsDead && !world.IsOver; i--)
+            for (var i = chance.Between(1, 30); i > 0 && session.IsOpen && !world.IsOver; i--)
             {
+                session.Parts.Commands++;
                 await RunCommandAsync(session, chance);
+                session.Parts.Commands--;
                 await world.WaitAsync(chance.Milliseconds(0, chance.OneIn(2) ? 500 : 2));
             }
 
@@ -106,7 +109,7 @@ internal sealed class FolderClients(World world)
         SelectedFolder? folder = null;
         node.Process.Enter(
             () => folder = new(folders, _marks, mailbox, new ImapEffect.OpenFolder(FolderId.Inbox, IsReadOnly: true)));
-        return new(node.Process, folders, mailbox, folder!);
+        return new(node, node.Process, node.Parts, mailbox, folder!);
     }
 
     private async Task RunCommandAsync(Session session, Chance chance)
@@ -133,6 +136,10 @@ internal sealed class FolderClients(World world)
             {
                 await ToggleSeenAsync(session, view[chance.Below(view.Count)]);
             }
+            else if (chance.OneIn(8))
+            {
+                await CopyAsync(session);
+            }
         }
         catch (Exception failure) when (failure is StoreUnavailableException or AskFailedException)
         {
@@ -144,6 +151,27 @@ internal sealed class FolderClients(World world)
         }
     }
 
+    /// <summary>Copies a message into INBOX. It brings no new body, so only its key prevents a duplicate.</summary>
+    private async Task CopyAsync(Session session)
+    {
+        var body = new BodyId(world.Database.NextId());
+        var copy = new MailboxChange.Put(FolderId.Inbox, [new PutMessage(body, 100, 103, default, 0, default, [])]);
+        world.Mail.Sending(body, [session.Mailbox]);
+        try
+        {
+            var changed = await session.Process.CallAsync(
+                () => session.Folders.ChangeAsync(session.Mailbox, copy, []).AsTask());
+            var isDone = changed.Outcome == ChangeOutcome.Done;
+            world.Mail.Answered(body, isDone ? AcceptVerdict.Committed : AcceptVerdict.Unavailable);
+            world.Count(isDone ? "copies" : "failed folder command");
+        }
+        catch (AskFailedException failure) when (failure.Why is AskFailure.NotHere or AskFailure.MailboxFull)
+        {
+            world.Mail.Answered(body, AcceptVerdict.Unavailable);
+            throw;
+        }
+    }
+
     private async Task ToggleSeenAsync(Session session, FolderMessage message)
     {
         var flags = new FlagChange(message.Flags, ~message.Flags & MessageAttributes.Seen, false, [], []);
@@ -152,6 +180,7 @@ internal sealed class FolderClients(World world)
             () => session.Folders.ChangeAsync(session.Mailbox, store, []).AsTask());
         if (changed.Outcome != ChangeOutcome.Done)
         {
+            world.Failed("folder command");
             return;
         }
 
@@ -164,8 +193,13 @@ internal sealed class FolderClients(World world)
     }
 
     private sealed record Session(
-        SimulatedProcess Process, OpenFolders Folders, MailboxId Mailbox, SelectedFolder Folder)
+        Node Node, SimulatedProcess Process, NodeParts Parts, MailboxId Mailbox, SelectedFolder Folder)
     {
+        public OpenFolders Folders => Parts.Folders;
+
+        /// <summary>A drain ends the session after its current command.</summary>
+        public bool IsOpen => !Process.IsDead && !Node.IsLeaving;
+
         /// <summary>The highest MODSEQ that an idling client has received.</summary>
         public ModSeq Seen { get; set; }
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
@@ -165,8 +166,8 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         _log = world.LogOf(name);
         _clusterStore = new NodeClusterStore(world.Tables.Connect(), process);
         Member = new ClusterMember(
-            _clusterStore, new NodeRegistration(name, name + ":7000", "1.0", 2), new MembershipOptions(), process.Time,
-            new ClusterMetrics(world.Meters), _log);
+            _clusterStore, new NodeRegistration(name, name + ":7000", "1.0", WireFrames.Version),
+            new MembershipOptions(), process.Time, new ClusterMetrics(world.Meters), _log);
     }
 
     public ClusterMember Member { get; }
@@ -183,6 +184,9 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     public OpenFolders Folders { get; private set; } = null!;
 
     public SourceLimits Limits { get; private set; } = null!;
+
+    /// <summary>The number of IMAP commands in progress, which a drain lets finish.</summary>
+    public int Commands { get; set; }
 
     public bool IsStarted { get; private set; }
 
@@ -229,7 +233,12 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         return Task.FromResult(_world.Sharding.Start(parts, lease, homes));
     }
 
-    public Task LeaveAsync() => Task.CompletedTask;
+    /// <summary>The links close before the node leaves the Akka cluster.</summary>
+    public Task LeaveAsync()
+    {
+        Ended();
+        return Task.CompletedTask;
+    }
 
     public void CutOff(bool isCutOff)
     {
@@ -246,6 +255,11 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         using var patience = new CancellationTokenSource(DrainPatience, _process.Time);
         var isDrained = await Member.DrainAsync(patience.Token);
         await _world.Permits.ClosedAsync(_process, patience.Token);
+        while (Commands > 0 && !patience.IsCancellationRequested)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), _process.Time);
+        }
+
         await DisposeAsync();
         return isDrained;
     }

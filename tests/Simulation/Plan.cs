@@ -57,6 +57,8 @@ internal sealed record Plan
 {
     public required int Nodes { get; init; }
 
+    public int Shards { get; init; } = World.Shards;
+
     public required ImmutableArray<int> MailboxesOfTenants { get; init; }
 
     public required int Senders { get; init; }

@@ -21,4 +21,7 @@ internal enum Planted
 
     /// <summary>An IMAP command relies on the owner's notifications instead of asking the store.</summary>
     TrustedNotifications,
+
+    /// <summary>The store commits a repeated write again.</summary>
+    IgnoredKeys,
 }

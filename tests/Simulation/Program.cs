@@ -5,7 +5,8 @@ namespace MailCluster.Simulation;
 
 /// <summary>
 /// Runs as a test project, or with <c>--seeds N [--from S]</c>, <c>--seed S [--trace]</c>, <c>--traces FROM COUNT</c>
-/// or <c>--planted BUG --seeds N</c>.
+/// or <c>--planted BUG --seeds N</c>. <c>--hand-off S</c> traces one double drain, <c>--hand-offs N</c> runs many, and
+/// <c>--nodes N</c> measures a large cluster.
 /// </summary>
 internal static class Program
 {
@@ -23,6 +24,12 @@ internal static class Program
                 return One((ulong)Number(seed), Console.Out);
             case ["--planted", var name, "--seeds", var count]:
                 return Many(1, Number(count), Enum.Parse<Planted>(name));
+            case ["--hand-off", var seed]:
+                return Show(HandOffRun.Of((ulong)Number(seed), Console.Out));
+            case ["--hand-offs", var count]:
+                return Many(1, Number(count), static seed => HandOffRun.Of(seed));
+            case ["--nodes", var count]:
+                return Show(LargeClusterRun.Of((int)Number(count), Console.Out));
             case ["--traces", var from, var count]:
                 for (var i = 0; i < Number(count); i++)
                 {
@@ -38,16 +45,20 @@ internal static class Program
 
     private static long Number(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 
-    private static int One(ulong seed, TextWriter? trace)
+    private static int One(ulong seed, TextWriter? trace) => Show(SimulationRun.Of(seed, trace));
+
+    private static int Show(RunResult result)
     {
-        var result = SimulationRun.Of(seed, trace);
         Console.WriteLine(result);
         return result.Failure is null ? 0 : 1;
     }
 
-    private static int Many(ulong from, long count, Planted planted = Planted.None)
+    private static int Many(ulong from, long count, Planted planted = Planted.None) =>
+        Many(from, count, seed => SimulationRun.Of(seed, null, planted));
+
+    private static int Many(ulong from, long count, Func<ulong, RunResult> run)
     {
-        var summary = SeedRunner.Run(from, count, seed => SimulationRun.Of(seed, null, planted));
+        var summary = SeedRunner.Run(from, count, run);
         foreach (var failure in summary.Failures)
         {
             Console.WriteLine(failure);

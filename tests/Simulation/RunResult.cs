@@ -8,6 +8,9 @@ namespace MailCluster.Simulation;
 internal sealed record RunResult(
     ulong Seed, Exception? Failure, ulong Trace, Plan Plan, ImmutableSortedDictionary<string, long> Counts)
 {
+    /// <summary>The command that repeats the run.</summary>
+    public string Command { get; init; } = $"./test.sh --seed {Seed}  or  MailCluster.Simulation --seed {Seed} --trace";
+
     /// <summary>The invariant that was violated, or null if the run passed or failed for another reason.</summary>
     public string? Invariant => (Failure as InvariantBrokenException)?.Invariant;
 
@@ -25,6 +28,6 @@ internal sealed record RunResult(
         };
         return $"seed {Seed}, trace {Trace:x16}: {text}\n  {Plan}\n"
             + $"  {string.Join(", ", Counts.Select(count => $"{count.Value} {count.Key}"))}\n"
-            + $"  again: ./test.sh --seed {Seed}  or  MailCluster.Simulation --seed {Seed} --trace";
+            + $"  again: {Command}";
     }
 }

@@ -10,13 +10,17 @@ internal static class SimulationRun
     /// <summary>The virtual time after which an unanswered request is considered stuck.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
-    public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None)
+    public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None) =>
+        Of(seed, new World(seed, trace, planted), static world => world.Faults.RunAsync(world.Chance.Split()));
+
+    /// <param name="disturb">Runs beside the clients.</param>
+    /// <param name="startsBalanced">If true, clients start only when the nodes have their shards.</param>
+    public static RunResult Of(ulong seed, World world, Func<World, Task> disturb, bool startsBalanced = false)
     {
-        var world = new World(seed, trace, planted);
         Exception? failure = null;
         try
         {
-            world.Scheduler.Run(() => WatchAsync(world));
+            world.Scheduler.Run(() => WatchAsync(world, LiveAsync(world, disturb, startsBalanced)));
         }
         catch (Exception thrown)
         {
@@ -28,9 +32,9 @@ internal static class SimulationRun
         return new RunResult(seed, failure, world.Events.Trace, world.Plan, world.Counts);
     }
 
-    private static async Task WatchAsync(World world)
+    private static async Task WatchAsync(World world, Task living)
     {
-        var life = world.WatchAsync(LiveAsync(world));
+        var life = world.WatchAsync(living);
         await await Task.WhenAny(life, world.Broken, world.WaitAsync(Patience));
         if (!life.IsCompleted)
         {
@@ -43,12 +47,17 @@ internal static class SimulationRun
         }
     }
 
-    private static async Task LiveAsync(World world)
+    private static async Task LiveAsync(World world, Func<World, Task> disturb, bool startsBalanced)
     {
         var chance = world.Chance;
         for (var i = 0; i < world.Plan.Nodes; i++)
         {
             world.AddNode();
+        }
+
+        if (startsBalanced)
+        {
+            await world.BalancedAsync();
         }
 
         var clients = new List<Task>();
@@ -65,7 +74,7 @@ internal static class SimulationRun
         Start(world.Plan.Callers, world.Clients.CallAsync);
         Start(2, world.FolderClients.WorkAsync);
         Start(1, world.FolderClients.IdleAsync);
-        await world.Faults.RunAsync(chance.Split());
+        await disturb(world);
         await world.Faults.HealAsync();
         await Task.WhenAll(clients);
         await world.WaitAsync(Settling);

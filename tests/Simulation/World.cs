@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -23,15 +24,16 @@ internal sealed class World
     private readonly TaskCompletionSource _broken = new();
     private readonly TextWriter? _trace;
 
-    public World(ulong seed, TextWriter? trace, Planted planted)
+    public World(ulong seed, TextWriter? trace, Planted planted, Func<Plan, Plan>? adjust = null)
     {
         _trace = trace;
         Planted = planted;
         Chance = new Chance(seed);
         Plan = Plan.Draw(Chance.Split());
+        Plan = adjust?.Invoke(Plan) ?? Plan;
         Scheduler = new SeededScheduler(seed);
         Events = new Events(Scheduler, trace);
-        Tables = new SimulatedClusterDatabase(Scheduler, Chance.Between(1, 1_000_000), Shards);
+        Tables = new SimulatedClusterDatabase(Scheduler, Chance.Between(1, 1_000_000), Plan.Shards);
         Sharding = new SimulatedSharding(Tables, Chance.Between(1, 1_000_000));
         Mail = new MailLedger(Tables.Find, Events);
         Permits = new PermitLedger(Events);
@@ -41,13 +43,14 @@ internal sealed class World
             Rows = new MailRows
             {
                 KeepsEvery = planted == Planted.SpoolClaimedTwice ? 20 : 0,
+                IgnoresKeys = planted == Planted.IgnoredKeys,
                 TakesBodiesAgain = planted == Planted.BodyTakenTwice,
             },
         };
         Mailboxes = 
         [
             .. Enumerable.Range(1, 10_000).Select(number => new MailboxId(number))
-                .Where(mailbox => mailbox.Shard < Shards).Take(Plan.MailboxesOfTenants.Sum()),
+                .Where(mailbox => mailbox.Shard < Plan.Shards).Take(Plan.MailboxesOfTenants.Sum()),
         ];
         foreach (var mailbox in Mailboxes)
         {
@@ -112,6 +115,7 @@ internal sealed class World
             new("spooled", Mail.Spooled),
             new("opened", Mail.Opened),
             new("removed", Mail.Removed),
+            new("recovered replies", Database.Rows.Receipts.Recovered),
             new("admitted", Permits.Admitted),
             new("refused", Permits.Refused),
             new("unreachable", Permits.Unreachable),
@@ -119,6 +123,23 @@ internal sealed class World
 
     /// <summary>Completes when the first invariant is violated anywhere in the run.</summary>
     public Task Broken => _broken.Task;
+
+    /// <summary>Waits until the running nodes own all shards, and differ by at most one shard group.</summary>
+    public async Task BalancedAsync()
+    {
+        while (Shares() is var shares
+            && (shares.Sum() * ShardGroup.Size < Plan.Shards || shares.Max() - shares.Min() > 1))
+        {
+            await WaitAsync(TimeSpan.FromMilliseconds(50));
+        }
+    }
+
+    /// <summary>Returns the number of shard groups that each running node serves.</summary>
+    public int[] Shares() =>
+    [
+        .. Nodes.Where(node => !node.Process.IsDead).Select(node => Enumerable.Range(0, Plan.Shards / ShardGroup.Size)
+            .Count(group => node.Parts?.Member.Homes.Find(new ShardGroup(group).Shards[0]).Kind == HomeKind.Here)),
+    ];
 
     public void AddNode() => Nodes.Add(new Node(this, Nodes.Count + 1));
 

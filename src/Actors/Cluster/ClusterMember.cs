@@ -17,6 +17,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     private readonly DeadNodes _dead;
     private readonly TakerWait _takers;
     private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _stopRenewing = new();
     private readonly TaskCompletionSource _stopped = new();
     private readonly TaskCompletionSource<bool> _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IFenceTaker _fence = null!;
@@ -145,6 +146,9 @@ internal sealed class ClusterMember : IAsyncDisposable
         _drained.TrySetResult(false);
         await _watching;
         await _living;
+
+        // Leaving the Akka cluster can take longer than a lease, and the others must not declare this node dead.
+        Cancel(_stopRenewing);
         if (_held is { } held && !held.Lost.IsCompletedSuccessfully)
         {
             Homes.End();
@@ -296,7 +300,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     {
         try
         {
-            await lease.RenewAsync(LookAtLease, _stop.Token);
+            await lease.RenewAsync(LookAtLease, _stopRenewing.Token);
         }
         catch (OperationCanceledException)
         {
@@ -362,10 +366,12 @@ internal sealed class ClusterMember : IAsyncDisposable
             return;
         }
 
+        // A drained node renews its lease while its actor system stops. If it is cut off earlier, it reports that.
         var silent = _systems.Silent;
         ImmutableArray<NodeId> unreached =
         [
-            .. table.Nodes.Where(node => node.State is NodeState.Up or NodeState.Draining && silent.Contains(node.Peer))
+            .. table.Nodes.Where(node => silent.Contains(node.Peer) && (node.State == NodeState.Up
+                    || (node.State == NodeState.Draining && table.Shards.Any(row => row.Owner == node.Peer))))
                 .Select(node => node.Id),
         ];
 
@@ -417,7 +423,8 @@ internal sealed class ClusterMember : IAsyncDisposable
         var left = CountOwn();
         if (left == 0)
         {
-            if (_drained.TrySetResult(true))
+            if ((_membership != NodeMembership.Member || _takers.MayLeave(table, lease.Self.Id))
+                && _drained.TrySetResult(true))
             {
                 ClusterLog.Drained(_parts.Log);
             }

@@ -4,6 +4,7 @@ using Akka.Actor;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
 
@@ -29,7 +30,9 @@ internal sealed class EntityRelay
         Log = log.CreateLogger("MailCluster.Cluster");
         Pending = new PendingRequests(options);
         _waits = new OwnerWaits(system, homes, options.WaitsMax);
+        HandOffs = new HandOffs(this, options);
         homes.Changed += _waits.HomesChanged;
+        homes.Changed += HandOffs.HomesChanged;
     }
 
     /// <summary>Raised, on any thread, when another node becomes reachable or unreachable.</summary>
@@ -47,6 +50,8 @@ internal sealed class EntityRelay
 
     public PendingRequests Pending { get; }
 
+    public HandOffs HandOffs { get; }
+
     public AskMetrics Metrics { get; }
 
     public TimeProvider Time { get; }
@@ -57,17 +62,18 @@ internal sealed class EntityRelay
     /// <param name="isRepeatable">
     /// True if handling the request twice does no harm. It is then also repeated after a lost reply.
     /// </param>
+    /// <param name="write">Supplies the idempotency key, which makes a write repeatable.</param>
     /// <exception cref="AskFailedException">
     /// There was no reply. After <see cref="AskFailure.Interrupted"/> or <see cref="AskFailure.DeadlinePassed"/> the
     /// request may have been handled.
     /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<TReply> AskAsync<TReply>(
-        EntityAddress to, object message, TimeSpan deadline, bool isRepeatable)
+        EntityAddress to, object message, TimeSpan deadline, bool isRepeatable, KeyedWrite? write = null)
         where TReply : notnull
     {
-        var since = Time.GetTimestamp();
-        for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = deadline - Time.GetElapsedTime(since))
+        var (since, seen) = (Time.GetTimestamp(), Homes.Find(to.Shard));
+        for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
             var hint = Homes.Find(to.Shard);
             if (hint.Kind == HomeKind.Unknown)
@@ -79,13 +85,25 @@ internal sealed class EntityRelay
             {
                 if (RegionFor(hint) is not null)
                 {
-                    return await AskOnceAsync<TReply>(to, message, left);
+                    return await AskOnceAsync<TReply>(
+                        to, message, left, isRepeatable || write is not null || message is IResetByMove, write?.Key);
                 }
             }
-            catch (AskFailedException failure) when (
-                failure.Why == AskFailure.NotHere || (failure.Why == AskFailure.Interrupted && isRepeatable))
+            catch (AskFailedException failure)
             {
+                write?.IsInDoubt |= failure.Why is not (AskFailure.NotHere or AskFailure.MailboxFull);
+                if (!MayRepeat(failure.Why))
+                {
+                    throw;
+                }
+
                 ClusterAskLog.GoesOn(Log, to.Shard, failure.Why);
+                if (failure.Why == AskFailure.DeadlinePassed)
+                {
+                    // A timer may fire slightly early.
+                    deadline = Time.GetElapsedTime(since);
+                    continue;
+                }
             }
 
             Metrics.Waited();
@@ -94,21 +112,44 @@ internal sealed class EntityRelay
         }
 
         throw new AskFailedException(AskFailure.DeadlinePassed);
+
+        bool MayRepeat(AskFailure why) => why == AskFailure.NotHere
+            || (why is AskFailure.Interrupted or AskFailure.DeadlinePassed
+                && (isRepeatable || write is { IsKeyChecked: true }
+                    || (message is IResetByMove && HandOffs.MayDelay(to.Shard, seen))));
+
+        TimeSpan TimeLeft()
+        {
+            var elapsed = Time.GetElapsedTime(since);
+            if (elapsed >= deadline && elapsed + _options.Extension <= HandOffs.Patience
+                && message is not IOptionalRequest && HandOffs.MayDelay(to.Shard, seen))
+            {
+                deadline = elapsed + _options.Extension;
+            }
+
+            return deadline - elapsed;
+        }
     }
 
     /// <summary>Sends a request to an entity before it returns its task, and does not repeat it.</summary>
+    /// <param name="isRepeatedAfterMove">True if the caller repeats a request that a move has interrupted.</param>
     /// <exception cref="AskFailedException">
     /// There was no reply. After <see cref="AskFailure.NotHere"/> or <see cref="AskFailure.MailboxFull"/> nothing was
     /// done.
     /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<TReply> AskOnceAsync<TReply>(EntityAddress to, object message, TimeSpan deadline)
+    public async ValueTask<TReply> AskOnceAsync<TReply>(
+        EntityAddress to, object message, TimeSpan deadline, bool isRepeatedAfterMove = false, WriteKey? key = null)
         where TReply : notnull
     {
         var (since, hint) = (Time.GetTimestamp(), Homes.Find(to.Shard));
         var question = new Question<TReply>(System);
         var owner = hint.Kind == HomeKind.There ? hint.Peer : default;
-        var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message)));
+        var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message))
+        {
+            Seen = hint,
+            IsRepeatedAfterMove = isRepeatedAfterMove,
+        });
         AskFailure? why = null;
         try
         {
@@ -124,6 +165,7 @@ internal sealed class EntityRelay
                 ReplyTo = question,
                 From = Homes.Self,
                 Request = number,
+                Key = key,
                 Deadline = After(deadline),
             };
             InlineDispatcher.TellAtOnce(region, envelope, ActorRefs.NoSender);

@@ -40,6 +40,12 @@ public interface IShardHomes
 
     NodePeer Self { get; }
 
+    /// <summary>The table of nodes as it was last read. It is empty on a single node.</summary>
+    internal ImmutableArray<NodeRow> Nodes => [];
+
+    /// <summary>True while this node has a valid lease in a cluster.</summary>
+    internal bool IsLeased => false;
+
     /// <summary>
     /// Returns the shard's owner, without locks or I/O. Checks the clock to see if the lease is valid.
     /// </summary>

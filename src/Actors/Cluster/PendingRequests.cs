@@ -11,6 +11,12 @@ internal sealed record PendingRequest(IActorRef Asker, ShardId Shard, NodePeer O
 {
     /// <summary>The delivery whose id is this request's number, if any.</summary>
     public Deliver? Delivery { get; init; }
+
+    /// <summary>Where the shard was when the request was sent, according to the table.</summary>
+    public ShardHome Seen { get; init; }
+
+    /// <summary>See <see cref="HandOffs.HomesChanged"/>, which clears it.</summary>
+    public bool IsRepeatedAfterMove { get; set; }
 }
 
 /// <summary>The requests of this node that have no reply yet. A number is never used twice in one process.</summary>
@@ -57,14 +63,14 @@ internal sealed class PendingRequests(RelayOptions options)
     }
 
     /// <summary>Fails requests whose reply may never come. They may or may not have been handled.</summary>
-    public void Interrupt(Func<PendingRequest, bool> isLost)
+    public void Interrupt(Func<PendingRequest, bool> isLost) =>
+        Array.ForEach(FindAll(isLost), static request => request.Asker.Refuse(AskFailure.Interrupted));
+
+    public PendingRequest[] FindAll(Func<PendingRequest, bool> isWanted)
     {
-        PendingRequest[] lost;
         lock (_gate)
         {
-            lost = [.. _requests.Values.Where(isLost)];
+            return [.. _requests.Values.Where(isWanted)];
         }
-
-        Array.ForEach(lost, static request => request.Asker.Refuse(AskFailure.Interrupted));
     }
 }

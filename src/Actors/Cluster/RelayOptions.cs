@@ -23,6 +23,18 @@ internal sealed record RelayOptions
     /// <summary>The longest delay between retries.</summary>
     public TimeSpan LastPause { get; init; } = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long a shard's new owner has to answer an earlier request before it is sent again.</summary>
+    public TimeSpan RepeatAfterMove { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long a request waits for a planned move. It allows for Akka's hand-off timeout of 10 s and a move of the
+    /// coordinator, and is below the minute after which mail clients give up.
+    /// </summary>
+    public TimeSpan HandOffPatience { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The step by which a deadline is extended. A failure ends the wait after the current step.</summary>
+    public TimeSpan Extension { get; init; } = TimeSpan.FromSeconds(3);
+
     public TimeSpan PauseAfter(int tries, TimeSpan timeLeft) => TimeSpan.FromTicks(
         Math.Min(FirstPause.Ticks << Math.Min(tries, 16), Math.Min(LastPause.Ticks, timeLeft.Ticks)));
 }

@@ -28,6 +28,10 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
     /// <summary>The cluster table as last read, with what was learned since; null before the first read.</summary>
     public ClusterTable? Table => _view.Table;
 
+    public ImmutableArray<NodeRow> Nodes => Table?.Nodes ?? [];
+
+    public bool IsLeased => Lease is { IsGood: true };
+
     public ShardHome Find(ShardId shard)
     {
         var view = _view;

@@ -22,8 +22,10 @@ internal sealed class CollectionChanges(MailboxRegion region)
         var deadline = region.Options.DeleteDeadline;
         try
         {
-            return region.Relay is { } relay
-                ? await SendAsync(relay, mailbox, CollectionWire.Write(change).ToByteArray(), deadline)
+            return region.Writes is { } writes
+                ? await writes.RunAsync(
+                    write => SendAsync(writes.Relay, mailbox, change, deadline, write), static result => result.IsDone,
+                    static receipt => CollectionWire.Read(CollectionReply.Parser.ParseFrom(receipt)))
                 : await region.AskAsync<CollectionResult>(mailbox, change, deadline, isRepeatable: false);
         }
         catch (AskFailedException)
@@ -52,9 +54,26 @@ internal sealed class CollectionChanges(MailboxRegion region)
                 to.Mailbox, leave, new CollectionWrite.Delete(to.Id, name, ItemCondition.Unchanged(replaced)), arrive);
     }
 
-    /// <summary>Akka drops a message that exceeds its frame size, so a large change is sent in parts.</summary>
+    /// <summary>Starts again if the mailbox has moved between two parts, so that its new owner lacks some.</summary>
     private static async ValueTask<CollectionResult> SendAsync(
-        EntityRelay relay, MailboxId mailbox, ReadOnlyMemory<byte> octets, TimeSpan deadline)
+        EntityRelay relay, MailboxId mailbox, CollectionChange change, TimeSpan deadline, KeyedWrite? write)
+    {
+        var (since, octets) = (relay.Time.GetTimestamp(), CollectionWire.Write(change).ToByteArray());
+        for (var attempt = 1; ; attempt++)
+        {
+            var left = deadline - relay.Time.GetElapsedTime(since);
+            var reply = await SendPartsAsync(relay, mailbox, octets, left, write);
+            if (reply.Outcome != CollectionOutcome.Unavailable || octets.Length <= ClusterChanges.PartOctets
+                || attempt == ClusterChanges.TransfersMax)
+            {
+                return reply;
+            }
+        }
+    }
+
+    /// <summary>Akka drops a message that exceeds its frame size, so a large change is sent in parts.</summary>
+    private static async ValueTask<CollectionResult> SendPartsAsync(
+        EntityRelay relay, MailboxId mailbox, ReadOnlyMemory<byte> octets, TimeSpan deadline, KeyedWrite? write)
     {
         var since = relay.Time.GetTimestamp();
         var transfer = octets.Length > ClusterChanges.PartOctets ? relay.Pending.NextNumber() : 0;
@@ -71,7 +90,7 @@ internal sealed class CollectionChanges(MailboxRegion region)
             };
             var reply = await relay.AskAsync<CollectionResult>(
                 EntityAddress.Of(mailbox), new CollectionPart { Part = part },
-                deadline - relay.Time.GetElapsedTime(since), isRepeatable: part.IsMore);
+                deadline - relay.Time.GetElapsedTime(since), isRepeatable: part.IsMore, part.IsMore ? null : write);
             if (!part.IsMore || !reply.IsDone)
             {
                 return reply;

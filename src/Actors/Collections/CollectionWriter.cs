@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Mailboxes;
@@ -72,7 +73,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
                 && parts.Time.GetElapsedTime(next.Since) < parts.Options.DeleteDeadline)
             {
                 IsBusy = true;
-                _ = AnswerAsync(next.Change, next.Envelope.ReplyTo);
+                _ = AnswerAsync(next.Change, next.Envelope.Key, next.Envelope.ReplyTo);
             }
         }
     }
@@ -106,11 +107,11 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
     }
 
     // This runs outside the actor after its first await, so it must not touch the queue.
-    private async Task AnswerAsync(CollectionChange change, IActorRef asker)
+    private async Task AnswerAsync(CollectionChange change, WriteKey? key, IActorRef asker)
     {
         try
         {
-            asker.Answer(await ApplyAsync(change));
+            asker.Answer(await ApplyAsync(change, key));
         }
         catch (AskFailedException failure)
         {
@@ -129,7 +130,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
         self.Answer(new CollectionProtocol.Ended(this));
     }
 
-    private async Task<CollectionResult> ApplyAsync(CollectionChange change)
+    private async Task<CollectionResult> ApplyAsync(CollectionChange change, WriteKey? key)
     {
         long? refusedAt = null;
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
@@ -154,7 +155,9 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
                 ? null
                 : await parts.Collections.Mailer().PrepareAsync(mailbox, change.Mail, refusedAt == snapshot.Counter);
             var write = plan.ToOperation();
-            var commit = new CollectionProtocol.Commit([write, .. mail?.Operations ?? []], write.Octets);
+            StoreOperation[] receipt =
+                key is null ? [] : [new StoreOperation.RecordReceipt(key, CollectionWire.Write(result).ToByteArray())];
+            var commit = new CollectionProtocol.Commit([write, .. receipt, .. mail?.Operations ?? []], write.Octets);
             self.Answer(commit);
             if (await commit.Placed.WaitAsync(parts.Options.DeleteDeadline, parts.Time) is not { } unit)
             {

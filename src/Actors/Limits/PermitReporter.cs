@@ -206,10 +206,12 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     private void Settle(ImmutableArray<ShardReports> shards, bool isStale, uint holders = SourceState.AllHolders)
     {
+        // A node that is only slow will still report, and one that is leaving will be marked as down.
+        var patience = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Patience : TimeSpan.Zero;
         foreach (var shard in shards)
         {
             var age = _relay.Time.GetElapsedTime(shard.Since);
-            if (shard.Settle(isOverdue: age >= _parts.Options.GatherTime))
+            if (shard.Settle(isOverdue: age >= _parts.Options.GatherTime && age >= patience))
             {
                 _metrics.Gathered(age, isWhole: shard.Standing == ShardOwnership.Complete);
             }

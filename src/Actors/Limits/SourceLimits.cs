@@ -120,7 +120,7 @@ public sealed partial class SourceLimits
     public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(perMinute, 1);
-        // The request is not repeated after a lost reply, because the message would count twice.
+        // Except in a hand-off, the request is not repeated after a lost reply, because the message would count twice.
         var answer = _shards.AskAsync<RateVerdict>(
             EntityAddress.Of(HomeKey.Of(binding, key)), new SourceProtocol.Take(binding, perMinute), _deadline,
             isRepeatable: false);

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 
@@ -24,7 +25,7 @@ internal static class SourceProtocol
     public sealed record GiveBack(long Connection, long Version);
 
     /// <summary>Counts a message against a rate limit. The reply is a <see cref="RateVerdict"/>.</summary>
-    public sealed record Take(string Binding, int PerMinute) : IRefusable
+    public sealed record Take(string Binding, int PerMinute) : IRefusable, IResetByMove
     {
         /// <inheritdoc cref="Admit.Refuse"/>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(RateVerdict.Unreachable);
@@ -41,7 +42,7 @@ internal static class SourceProtocol
 
     /// <summary>Checks a login attempt against earlier failures. The reply is a <see cref="LogonVerdict"/>.</summary>
     /// <param name="From">The client address if the source is a login name; null if it is the address itself.</param>
-    public sealed record JudgeLogon(SourceKey? From) : IRefusable
+    public sealed record JudgeLogon(SourceKey? From) : IRefusable, IOptionalRequest
     {
         /// <summary>
         /// Allows the attempt: an unavailable count must not lock users out. MaxLogonFailures still limits each

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using Google.Protobuf;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -23,7 +24,14 @@ internal sealed record FolderDecision(
     MailboxEvent? Event = null,
     Action? Then = null,
     bool IsCertain = false,
-    Action? Undone = null);
+    Action? Undone = null)
+{
+    /// <summary>Adds the receipt to the write batch, if there is a write batch and the request has a key.</summary>
+    public FolderDecision WithReceipt(WriteKey? key) => key is null || Operations.IsDefault ? this : this with
+    {
+        Operations = Operations.Add(new StoreOperation.RecordReceipt(key, ChangeWire.Write(Reply).ToByteArray())),
+    };
+}
 
 /// <summary>
 /// Decides on the changes that IMAP requests. It knows only each folder's counters, except when the mailbox's state

@@ -44,6 +44,9 @@ internal sealed class LargeCopy
 
     public IActorRef Asker { get; }
 
+    /// <summary>The request's key. The last commit records it, so a repeated COPY is rolled back unseen.</summary>
+    public WriteKey? Key { get; init; }
+
     public bool IsRollback => _unfinished is not null;
 
     /// <summary>True once <see cref="Next"/> has returned the last commit.</summary>
@@ -68,7 +71,7 @@ internal sealed class LargeCopy
 
         if (_written == put.Messages.Length)
         {
-            return Show();
+            return Show().WithReceipt(Key);
         }
 
         var messages = put.Messages.Slice(_written, Math.Min(_perCommit, put.Messages.Length - _written));

@@ -157,6 +157,9 @@ internal abstract class MailboxEntity : UntypedActor
                 Asker = Parts.Streams!.EncodeFor(Asker, take.Known);
                 State(take);
                 break;
+            case MailboxProtocol.Change change when envelope.Key is { } key:
+                State(change with { Key = key });
+                break;
             case MailboxProtocol.IRequest request:
                 State(request);
                 break;

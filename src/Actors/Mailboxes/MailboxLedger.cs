@@ -48,14 +48,14 @@ internal sealed class MailboxLedger(
     public bool IsOutOfOrder => _pending.IsOutOfOrder;
 
     /// <summary>
-    /// In a cluster, the node that forwarded a delivery may find it in the database and acknowledge it before this node
-    /// learns of the commit. The snapshot therefore waits for the deliveries that are pending now (invariant I11).
+    /// In a cluster, the node that requested a write may find it in the database and acknowledge it before this node
+    /// learns of the commit. The snapshot therefore waits for such writes that are pending now (invariant I11).
     /// </summary>
     public void SendSnapshot(IActorRef reader)
     {
-        if (home.Epoch != 0 && _pending.LastDelivery() is { } delivery)
+        if (home.Epoch != 0 && _pending.LastDeliveryOrChange() is { } write)
         {
-            (delivery.Readers ??= []).Add(reader);
+            (write.Readers ??= []).Add(reader);
         }
         else
         {
@@ -237,12 +237,12 @@ internal sealed class MailboxLedger(
         if (change is { Value: MailboxChange.Put { From: null } copy, Bodies.IsEmpty: true }
             && copy.Messages.Length > parts.Options.MessagesPerCommit)
         {
-            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, copy, asker);
+            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, copy, asker) { Key = change.Key };
             return true;
         }
 
         var keywords = folders.Keywords;
-        var decision = folders.Decide(change.Value, change.Bodies, now);
+        var decision = folders.Decide(change.Value, change.Bodies, now).WithReceipt(change.Key);
         if (decision.Operations.IsDefault)
         {
             folders.Undo(keywords);

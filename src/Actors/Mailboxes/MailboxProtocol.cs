@@ -94,6 +94,9 @@ internal static class MailboxProtocol
         /// <summary>The encoded size, where the requester has computed it.</summary>
         public int Octets { get; init; }
 
+        /// <summary>The key from the request's envelope, if it has one.</summary>
+        public WriteKey? Key { get; init; }
+
         public void Refuse(AskFailure why, IActorRef sender) => sender.Refuse(why);
 
         public void Missing(IActorRef sender) => sender.Answer(Changed.Not(isConflict: true));

@@ -40,6 +40,7 @@ public sealed class MailboxRegion
         _parts = new MailboxDependencies(
             shards, store, committer, new OutstandingWrites(), options, metrics, notices,
             log.CreateLogger("MailCluster.Mailboxes"), homes ?? LoneHomes.Instance, NodeSetup.Of(shards.System).Time);
+        Writes = shards.Relay is { } relay ? new MailboxWrites(relay, store) : null;
         shards.Mailboxes = MailboxActor.Props(_parts);
         shards.Relay?.LinkDown += _parts.ChangeParts.Drop;
     }
@@ -64,6 +65,9 @@ public sealed class MailboxRegion
 
     /// <summary>Null on a single node.</summary>
     internal EntityRelay? Relay => Shards.Relay;
+
+    /// <summary>Null on a single node.</summary>
+    internal MailboxWrites? Writes { get; }
 
     internal MailboxDependencies Parts => _parts;
 
@@ -99,8 +103,8 @@ public sealed class MailboxRegion
     /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     internal async ValueTask<MailboxChanged> ChangeAsync(
         MailboxId mailbox, MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, TimeSpan deadline) =>
-        (await (Relay is { } relay
-            ? ClusterChanges.SendAsync(relay, mailbox, new(change, bodies), deadline)
+        (await (Writes is { } writes
+            ? ClusterChanges.SendAsync(writes, mailbox, new(change, bodies), deadline)
             : AskAsync<MailboxProtocol.Changed>(
                 mailbox, new MailboxProtocol.Change(change, bodies), deadline, isRepeatable: false))).Value;
 

@@ -22,9 +22,11 @@ internal sealed class PendingWrites
 
     public void Add(PendingWrite write) => _writes.Add(write);
 
-    /// <summary>Returns null if no delivery is pending.</summary>
-    public PendingWrite? LastDelivery() =>
-        _writes.FindLast(static write => write is { Event: MailboxEvent.MessageAdded } or { IsFiled: true });
+    /// <summary>Returns null if no delivery and no IMAP change of messages is pending.</summary>
+    public PendingWrite? LastDeliveryOrChange() => _writes.FindLast(static write => write
+        is { Event: MailboxEvent.MessageAdded }
+        or { IsFiled: true }
+        or { Event: not null, Reply: MailboxProtocol.Changed });
 
     /// <summary>
     /// Records a write batch's outcome. Returns false if the write batch belongs to another actor instance or was given

@@ -61,7 +61,9 @@ internal sealed class RemoteMaildrops
             _ = OpenAllAsync(mailbox, begun);
         }
 
-        return (await end.UntilAsync(deadline)).Maildrop;
+        // The relay extends the shared request's deadline during a hand-off, so this one must not end first.
+        var extension = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Patience : TimeSpan.Zero;
+        return (await end.UntilAsync(deadline + extension)).Maildrop;
     }
 
     /// <summary>Requests the snapshot from the mailbox's entity, and does so again if its stream breaks.</summary>

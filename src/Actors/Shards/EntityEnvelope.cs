@@ -1,5 +1,6 @@
 using Akka.Actor;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Shards;
@@ -21,6 +22,9 @@ internal sealed record EntityEnvelope(EntityAddress To, object Message) : IRefus
     /// moves, and must not apply a change after its client was told that it failed.
     /// </summary>
     public long? Deadline { get; init; }
+
+    /// <summary>Is set for a write that may arrive more than once.</summary>
+    public WriteKey? Key { get; init; }
 
     public bool IsExpired(TimeProvider time) => Deadline is { } deadline && time.GetTimestamp() >= deadline;
 

@@ -93,6 +93,13 @@ public interface IMailboxStore
     internal ValueTask<MailboxImage?> LoadBriefAsync(
         MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) => LoadAsync(mailbox, cancellationToken);
 
+    /// <summary>
+    /// Returns the reply that was committed under the key. If there is none, it returns null, and no write with this
+    /// key can commit afterwards. Throws as <see cref="LoadAsync"/>.
+    /// </summary>
+    internal Task<byte[]?> SettleAsync(WriteKey key) =>
+        Task.FromException<byte[]?>(new StoreUnavailableException("This store keeps no receipts."));
+
     /// <summary>Looks up a committed import. Throws as <see cref="LoadAsync"/>.</summary>
     /// <param name="key">The key given to <see cref="StoreOperation.RecordImport"/>.</param>
     /// <param name="foreignUniqueId">The message's unique-id on the source server, or null if it has none.</param>

@@ -172,6 +172,15 @@ public abstract record StoreOperation
         public override long Weight => 1024 + Rows.Put.Sum(static item => 256L + item.Octets);
     }
 
+    /// <summary>
+    /// Stores the reply to a write under its key. The write batch is refused if this key, or a later one of its slot,
+    /// has been recorded or settled. A single node loses no replies, and never uses this operation.
+    /// </summary>
+    internal sealed record RecordReceipt(WriteKey Key, byte[] Reply) : StoreOperation
+    {
+        public override long Weight => 256 + Reply.Length;
+    }
+
     /// <summary>Records that the mailbox has received the quota warning.</summary>
     public sealed record MarkWarned(MailboxId Mailbox) : StoreOperation;
 

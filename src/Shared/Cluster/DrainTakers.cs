@@ -22,6 +22,17 @@ internal static class DrainTakers
         ImmutableArray<NodeRow> nodes, NodeId draining, TimeSpan withoutTaker, TimeSpan lease) =>
         CanTake(nodes, draining) || (withoutTaker < lease * 3 && Candidates(nodes, draining).Any());
 
+    /// <summary>
+    /// True if every shard has an owner that stays. Until then a drained node is still needed: its region forwards the
+    /// requests that it has buffered, it acknowledges the hand-offs of other nodes, and it may run the coordinator.
+    /// </summary>
+    public static bool HaveTakenAll(ClusterTable table)
+    {
+        var staying = table.Nodes.Where(static node => node.State is NodeState.Joining or NodeState.Up)
+            .Select(static node => node.Peer).ToHashSet();
+        return table.Shards.All(shard => shard.Owner is { } owner && staying.Contains(owner));
+    }
+
     private static IEnumerable<NodeRow> Candidates(ImmutableArray<NodeRow> nodes, NodeId draining) => nodes.Where(
         node => node.Id != draining && node.State is NodeState.Joining or NodeState.Up
             && node.LeaseLeft > TimeSpan.Zero);

@@ -18,6 +18,7 @@ internal sealed class CommitBatch
     private readonly Dictionary<long, MailboxMark> _mailboxes = [];
     private readonly Dictionary<(long Mailbox, int Folder), int> _folders = [];
     private readonly HashSet<long> _existing = [];
+    private readonly HashSet<(Incarnation Requester, int Slot)> _slots = [];
     private readonly Dictionary<long, int> _stagedBy = [];
     private readonly List<CommitUnit> _units = [];
     private readonly UnitBodies _bodies = new();
@@ -64,6 +65,7 @@ internal sealed class CommitBatch
         _mailboxes.Clear();
         _folders.Clear();
         _existing.Clear();
+        _slots.Clear();
         _stagedBy.Clear();
         _spool.Clear();
         _units.Clear();
@@ -93,6 +95,7 @@ internal sealed class CommitBatch
                 StoreOperation.DiscardStaged discard => Discard(discard.Body.Value),
                 StoreOperation.DeleteMessages delete => Delete(delete),
                 StoreOperation.RecordImport import => Record(import),
+                StoreOperation.RecordReceipt receipt => Record(receipt),
                 StoreOperation.MarkWarned mark => Mark(mark.Mailbox.Value),
                 StoreOperation.RearmWarning rearm => Rearm(rearm),
                 StoreOperation.RaiseOldest raise => Raise(raise),
@@ -324,6 +327,20 @@ internal sealed class CommitBatch
 
         Columns.ImportMailbox.Add(import.Mailbox.Value);
         Columns.ImportKey.Add(import.Key);
+        return null;
+    }
+
+    private string? Record(StoreOperation.RecordReceipt receipt)
+    {
+        if (!_slots.Add((receipt.Key.Requester, receipt.Key.Slot)))
+        {
+            return "a slot gets two receipts in one transaction";
+        }
+
+        Columns.ReceiptRequester.Add(receipt.Key.Requester.Value);
+        Columns.ReceiptSlot.Add(receipt.Key.Slot);
+        Columns.ReceiptSequence.Add(receipt.Key.Sequence);
+        Columns.ReceiptReply.Add(receipt.Reply);
         return null;
     }
 

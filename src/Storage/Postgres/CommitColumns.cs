@@ -73,6 +73,11 @@ internal sealed class CommitColumns
     public readonly List<long> ImportMailbox = [];
     public readonly List<string> ImportKey = [];
 
+    public readonly List<long> ReceiptRequester = [];
+    public readonly List<int> ReceiptSlot = [];
+    public readonly List<long> ReceiptSequence = [];
+    public readonly List<ReadOnlyMemory<byte>> ReceiptReply = [];
+
     /// <summary>
     /// The body that stays referenced after the spool row is deleted. 0 means that the row's body may have lost its
     /// last reference.
@@ -180,6 +185,7 @@ internal sealed class CommitColumns
         DeleteNumber.Clear, DeleteModSeq.Clear, RemovalMailbox.Clear, RemovalFolder.Clear, RemovalModSeq.Clear,
         RemovalCount.Clear, Warned.Clear, RearmMailbox.Clear, RearmBelow.Clear, RaiseMailbox.Clear, RaiseFolder.Clear,
         RaiseOldest.Clear, RaiseNumber.Clear, Others.Clear,
+        ReceiptRequester.Clear, ReceiptSlot.Clear, ReceiptSequence.Clear, ReceiptReply.Clear,
     ];
 
     public void Clear()

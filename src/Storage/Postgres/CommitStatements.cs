@@ -31,6 +31,10 @@ internal sealed class CommitStatements : IDisposable
             CommitSql.Check, Node(), _incarnation, List(c.GuardCell), List(c.GuardShard), List(c.GuardEpoch));
         _writes =
         [
+            // This comes first, so that a repeated write is refused as such and not for its rows.
+            (() => c.ReceiptSlot.Count > 0, Command(
+                ReceiptSql.Record, List(c.ReceiptRequester), List(c.ReceiptSlot), List(c.ReceiptSequence),
+                List(c.ReceiptReply))),
             (() => c.StageBody.Count > 0, Command(
                 CommitSql.Stage, List(c.StageBody), List(c.StageSequence), List(c.StageLength), Now())),
             (() => c.StageBody.Count > 0, Command(

@@ -377,8 +377,8 @@ internal sealed class LaneWriter(
 
     private void Refuse(CommitUnit unit, string reason)
     {
-        // A user who reaches the sending limit is not an error worth logging.
-        if (reason != OutboundSql.OverLimit)
+        // A user who reaches the sending limit is not an error worth logging, and neither is a repeated write.
+        if (reason is not (OutboundSql.OverLimit or ReceiptSql.Repeated))
         {
             StorageLog.UnitRefused(surroundings.Log, reason);
             surroundings.Metrics.UnitsRefused.Add(1);

@@ -23,6 +23,15 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
         MailboxId mailbox, int inboxMax, CancellationToken cancellationToken) =>
         pool.ReadAsync(LoadAsync, (mailbox, (int?)inboxMax), cancellationToken);
 
+    Task<byte[]?> IMailboxStore.SettleAsync(WriteKey key) => pool.WriteAsync(
+        async (connection, stop) =>
+        {
+            object[] values = [key.Requester.Value, key.Slot, key.Sequence];
+            _ = await Sql.RunAsync(connection, ReceiptSql.Cancel, stop, values).ConfigureAwait(false);
+            return await Sql.ScalarAsync<byte[]>(connection, ReceiptSql.Find, stop, values).ConfigureAwait(false);
+        },
+        CancellationToken.None);
+
     public ValueTask<ImportStanding> FindImportAsync(
         MailboxId mailbox, string key, string? foreignUniqueId, CancellationToken cancellationToken) =>
         pool.ReadAsync(

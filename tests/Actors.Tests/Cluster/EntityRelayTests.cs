@@ -271,6 +271,19 @@ public sealed class EntityRelayTests
         Assert.Equal([AskFailure.DeadlinePassed, AskFailure.MailboxFull], failures.Select(failure => failure.Why));
     }
 
+    [Theory]
+    [InlineData(2, 28)]
+    [InlineData(-1, 10)]
+    public void A_deadline_is_extended_for_a_move_only_while_no_lease_has_expired(int leaseLeft, int seconds)
+    {
+        var (id, incarnation) = _two.Homes.Self;
+        _one.Homes.Nodes = [new(id, "two", incarnation, "", NodeState.Up, TimeSpan.FromSeconds(leaseLeft), "", 4)];
+        _one.Homes.Moving(Alice, 1);
+
+        Assert.Equal(AskFailure.DeadlinePassed, WhyNot());
+        Assert.Equal(TimeSpan.FromSeconds(1 + seconds), _scheduler.Time.Now);
+    }
+
     private AskingNode Node(int id, RelayOptions? options = null) =>
         new(_network, _scheduler, new NodePeer(new(id), new(id)), options);
 

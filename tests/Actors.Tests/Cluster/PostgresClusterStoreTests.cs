@@ -43,6 +43,20 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_join_deletes_the_old_receipts_of_nodes_that_are_gone()
+    {
+        var store = Connect();
+        await JoinAsync(store, "a");
+        await _engine.ExecuteAsync(
+            "INSERT INTO write_receipt (incarnation, slot, sequence, written) VALUES (-1, 1, 1, now()), "
+            + "(-1, 2, 1, '2020-01-01'), ((SELECT incarnation FROM node), 3, 1, '2020-01-01')");
+
+        await JoinAsync(store, "b");
+
+        Assert.Equal(["1", "3"], await _engine.QueryAsync("SELECT slot::text FROM write_receipt ORDER BY 1"));
+    }
+
+    [Fact]
     public async Task A_lease_is_counted_on_the_databases_clock_from_when_it_is_renewed()
     {
         var store = Connect();
@@ -191,8 +205,8 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Equal(7, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
-        Assert.Equal(38, (await OpenAsync()).Migrations);
-        Assert.Equal(45, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(39, (await OpenAsync()).Migrations);
+        Assert.Equal(46, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(

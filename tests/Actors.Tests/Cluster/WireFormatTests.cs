@@ -162,6 +162,7 @@ public sealed class WireFormatTests : ISourceRefSerializer
         (string Name, IMessage Message)[] frames =
         [
             ("entity-frame", _frames.Write(Request())),
+            ("keyed-frame", _frames.Write(Request() with { Key = new(new(300), 1, 2) })),
             ("node-frame", _frames.Write(new NodeEnvelope(Two, One, 9, MailboxProtocol.Removed.Yes))),
             ("stream-part", new MaildropPart { Part = Bytes }),
             ("introduction", new Introduction

@@ -28,6 +28,7 @@ internal static class LaterMigrations
         + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
         + "DROP FUNCTION count_released_objects CASCADE; "
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
+        + "DROP TABLE write_receipt; "
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
 
     private const string UndoJobs =

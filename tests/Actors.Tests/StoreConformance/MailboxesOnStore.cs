@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -41,6 +42,8 @@ internal sealed class MailboxesOnStore : ICommitter, IMailboxStore, IAsyncDispos
 
     public Maildrops Maildrops { get; }
 
+    public MailboxDependencies Parts => _region.Parts;
+
     public OpenFolders Folders { get; }
 
     /// <summary>The commit with this number, counted from 1, waits for <see cref="ReleaseAsync"/>.</summary>
@@ -59,6 +62,15 @@ internal sealed class MailboxesOnStore : ICommitter, IMailboxStore, IAsyncDispos
 
     public Task<MailboxChanged> ChangeAsync(MailboxId mailbox, MailboxChange change) =>
         Folders.ChangeAsync(mailbox, change, []).AsTask();
+
+    /// <summary>Sends a write with an idempotency key, as a node of a cluster does.</summary>
+    public Task<TReply> AskAsync<TReply>(MailboxId mailbox, object request, WriteKey key)
+        where TReply : notnull
+    {
+        var question = new Question<TReply>(_system);
+        _region.Shards.Deliver(new(EntityAddress.Of(mailbox), request) { ReplyTo = question, Key = key });
+        return question.UntilAsync(TimeSpan.FromMinutes(1)).AsTask();
+    }
 
     public Task<CommitOutcome> DeliverAsync(MailboxId mailbox, string text = "new")
     {

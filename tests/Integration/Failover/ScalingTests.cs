@@ -78,8 +78,6 @@ public sealed class ScalingTests(ITestOutputHelper output)
         private readonly ImapDialogue[] _writers =
             [.. WatchedUsers.Select(user => new ImapDialogue(cluster[1].Endpoint("imaps"), user))];
 
-        private int _unknownResults;
-
         /// <summary>The number of messages in each watched mailbox.</summary>
         public int Messages { get; private set; } = messages;
 
@@ -119,31 +117,10 @@ public sealed class ScalingTests(ITestOutputHelper output)
             Array.ForEach(_writers, writer => writer.Dispose());
         }
 
-        /// <summary>
-        /// Akka can drop a request during a hand-off. The node then says that the result is unknown, and a mail client
-        /// reconnects and looks before it appends again. More than a few such cases fail the test.
-        /// </summary>
         private void Append(int index)
         {
             string tag = _writers[index].SendAppend("INBOX", "Subject: watched\r\n\r\nhello\r\n"u8);
-            string reply = _writers[index].ReadLine();
-            if (reply != "* BYE [UNAVAILABLE] The result of the command is unknown")
-            {
-                Assert.StartsWith($"{tag} OK", reply, StringComparison.Ordinal);
-                return;
-            }
-
-            TestContext.Current.TestOutputHelper?.WriteLine(reply);
-            Assert.InRange(++_unknownResults, 1, 3);
-            cluster.WaitUntilBalanced();
-            ImapDialogue again = new(cluster[1].Endpoint("imaps"), Users + 1 + index);
-            _writers[index].Dispose();
-            _writers[index] = again;
-            string unchanged = string.Create(CultureInfo.InvariantCulture, $"(MESSAGES {Messages})");
-            if (again.ReadTo(again.Send("STATUS INBOX (MESSAGES)"))[0].EndsWith(unchanged, StringComparison.Ordinal))
-            {
-                Append(index);
-            }
+            Assert.StartsWith($"{tag} OK", _writers[index].ReadLine(), StringComparison.Ordinal);
         }
     }
 }

@@ -208,6 +208,17 @@ internal sealed class MailDatabase : INodeLocks
         return Rows.HasToken(transaction.Token);
     }
 
+    /// <summary>Settles a key, after any transaction that has locked its row.</summary>
+    public async Task<byte[]?> SettleAsync(WriteKey key)
+    {
+        while (_rows.TryGetValue(Transaction.RowOf(key), out var other) && !other.IsOver)
+        {
+            await other.Ended;
+        }
+
+        return Rows.Receipts.Settle(key);
+    }
+
     public Task DelayAsync(TimeSpan time) => Task.Delay(time, _scheduler.Time);
 
     private Task StatementAsync() =>

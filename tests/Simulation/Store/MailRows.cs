@@ -27,6 +27,11 @@ internal sealed class MailRows
     /// <summary>A planted bug that accepts the same body twice.</summary>
     public bool TakesBodiesAgain { get; init; }
 
+    /// <summary>A planted bug that commits a write whose key is used.</summary>
+    public bool IgnoresKeys { get; init; }
+
+    public SimulatedReceipts Receipts { get; } = new();
+
     public long SpoolCount => _spool.Count;
 
     public void Add(MailboxId mailbox) => _boxes.Add(mailbox.Value, new Box());
@@ -71,6 +76,9 @@ internal sealed class MailRows
                     break;
                 case StoreOperation.SetFlags set:
                     _boxes[set.Mailbox.Value].SetFlags(set);
+                    break;
+                case StoreOperation.RecordReceipt receipt:
+                    Receipts.Write(receipt.Key, receipt.Reply);
                     break;
                 case StoreOperation.InsertSpool inserted:
                     _spool.Add(inserted.Row.Id.Value, inserted.Row);
@@ -156,6 +164,10 @@ internal sealed class MailRows
                 return _spool.ContainsKey(taken.Id.Value)
                     && !written.OfType<StoreOperation.TakeSpooled>().Any(earlier => earlier.Id == taken.Id)
                     ? null : "no such row";
+            case StoreOperation.RecordReceipt { Key: var key } when !IgnoresKeys:
+                return Receipts.IsUsed(key) || written.OfType<StoreOperation.RecordReceipt>().Any(earlier =>
+                    earlier.Key with { Sequence = key.Sequence } == key && earlier.Key.Sequence >= key.Sequence)
+                    ? "key used before" : null;
             case StoreOperation.CountSent count:
                 return Outbound.Fault(count, written);
             default:

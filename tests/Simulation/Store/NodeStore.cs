@@ -65,6 +65,9 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
     public ValueTask<MailboxImage?> LoadAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         ReadAsync(() => _database.Rows.Load(mailbox));
 
+    Task<byte[]?> IMailboxStore.SettleAsync(WriteKey key) =>
+        _process.Outside(async () => await await QueryAsync(() => _database.SettleAsync(key)));
+
     public ValueTask<SpoolMailboxes> ListMailboxesAsync(
         MailboxId? from, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
         ReadAsync(() => _database.Rows.Due(from, now, limit));

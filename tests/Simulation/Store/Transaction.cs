@@ -53,6 +53,9 @@ internal sealed class Transaction(NodePeer writer, long token, ImmutableArray<Co
     /// <summary>The rows that the transaction locks, in lock order: mailboxes, spool rows, body ids, senders.</summary>
     public ImmutableArray<(int Kind, long Id)> Rows { get; } = RowsOf(units);
 
+    /// <summary>Returns the row of a receipt, which is locked before all others.</summary>
+    public static (int Kind, long Id) RowOf(WriteKey key) => (-1, (key.Requester.Value << 20) + key.Slot);
+
     public void End()
     {
         IsOver = true;
@@ -70,6 +73,7 @@ internal sealed class Transaction(NodePeer writer, long token, ImmutableArray<Co
             StoreOperation.MarkSpooled marked => (1, marked.Id.Value),
             StoreOperation.InsertBody body => (2, body.Body.Value),
             StoreOperation.CountSent count => (3, count.User.Value),
+            StoreOperation.RecordReceipt receipt => RowOf(receipt.Key),
             _ => (4, 0L),
         }).Where(row => row.Item1 < 4).Distinct().Order(),
     ];

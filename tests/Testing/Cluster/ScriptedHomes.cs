@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -20,6 +21,11 @@ public sealed class ScriptedHomes(NodePeer self) : IShardHomes
     /// When false, the node's lease has expired by its own clock, so it owns no shard and knows no owner.
     /// </summary>
     public bool HasLease { get; set; } = true;
+
+    public ImmutableArray<NodeRow> Nodes { get; set; } = [];
+
+    /// <summary>Without a table of nodes, no move counts as planned.</summary>
+    public bool IsLeased => HasLease && !Nodes.IsEmpty;
 
     public ShardHome Find(ShardId shard)
     {

@@ -16,6 +16,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
     private readonly List<(BodyId Body, MailboxId Mailbox)> _inserted = [];
     private readonly HashSet<BodyId> _bodies = [];
     private readonly List<SimulatedLane> _lanes = [];
+    private readonly SimulatedReceipts _receipts = new();
     private SimulatedLane? _lane;
     private long _nextBody = 1;
 
@@ -29,7 +30,7 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
     /// <summary>Overrides <see cref="LoadTime"/> for individual mailboxes.</summary>
     public Dictionary<MailboxId, TimeSpan> SlowLoads { get; } = [];
 
-    /// <summary>Makes body lookups fail.</summary>
+    /// <summary>Makes lookups of bodies and receipts fail.</summary>
     public bool IsUnreadable { get; set; }
 
     /// <summary>The mailboxes that fail to load.</summary>
@@ -166,6 +167,10 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
         return image;
     }
 
+    Task<byte[]?> IMailboxStore.SettleAsync(WriteKey key) => IsUnreadable
+        ? Task.FromException<byte[]?>(new StoreUnavailableException("Reads fail."))
+        : Task.FromResult(_receipts.Settle(key));
+
     public BodyId NextId() => new(_nextBody++);
 
     public ValueTask<int> ReadAsync(
@@ -218,6 +223,11 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
 
     internal bool TryWrite(CommitUnit unit)
     {
+        if (unit.Operations.OfType<StoreOperation.RecordReceipt>().Any(receipt => _receipts.IsUsed(receipt.Key)))
+        {
+            return false;
+        }
+
         // A unit is atomic, so validate all operations before applying any.
         for (var at = 0; at < unit.Operations.Count; at++)
         {
@@ -272,6 +282,9 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
                 break;
             case StoreOperation.RecordImport import:
                 _boxes[import.Mailbox].Marks.Add(import.Key);
+                break;
+            case StoreOperation.RecordReceipt receipt:
+                _receipts.Write(receipt.Key, receipt.Reply);
                 break;
             case StoreOperation.MarkWarned mark:
                 _boxes[mark.Mailbox].MarkWarned();

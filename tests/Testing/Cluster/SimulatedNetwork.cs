@@ -34,6 +34,11 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
     /// </summary>
     public double RegionErrors { get; set; }
 
+    /// <summary>
+    /// The fraction (0 to 1) of buffered requests, and of a draining node's replies, that a hand-off drops silently.
+    /// </summary>
+    public double HandOffLosses { get; set; }
+
     /// <summary>The number of frames that have arrived, per lane.</summary>
     public int[] Arrived { get; } = new int[2];
 
@@ -48,6 +53,8 @@ public sealed class SimulatedNetwork(SeededScheduler scheduler, int seed = 1)
     internal List<(NodePeer Sender, ISourceRef<MaildropPart> Parts)> Streams { get; } = [];
 
     internal bool DrawRegionError() => RegionErrors > 0 && _random.NextDouble() < RegionErrors;
+
+    internal bool DrawHandOffLoss() => HandOffLosses > 0 && _random.NextDouble() < HandOffLosses;
 
     internal int Draw(int below) => _random.Next(below);
 

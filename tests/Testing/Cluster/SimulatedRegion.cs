@@ -40,11 +40,16 @@ internal sealed class SimulatedRegion(
 
     public Task EndedAsync() => _ended.Task;
 
-    public Task EndAsync(bool isPlanned)
+    public async Task EndAsync(bool isPlanned)
     {
+        if (isPlanned && sharding.LeaveTime > TimeSpan.Zero)
+        {
+            sharding.BeginLeave(this);
+            await Task.Delay(sharding.LeaveTime, parts.Time);
+        }
+
         sharding.Remove(this);
         End();
-        return Task.CompletedTask;
     }
 
     /// <summary>Called by the coordinator to assign a shard group to this node.</summary>
@@ -52,7 +57,8 @@ internal sealed class SimulatedRegion(
 
     /// <summary>Called by the coordinator to take a shard group away from this node.</summary>
     /// <param name="then">Called once the rows have been released.</param>
-    internal void Stop(ShardGroup group, Action then) => Post(() => _ = GiveBackAsync(group, then));
+    internal void Stop(ShardGroup group, Action then, TimeSpan delay = default) =>
+        Post(() => _ = GiveBackAsync(group, then), delay);
 
     /// <summary>Whether the node owns the group or is trying to acquire it.</summary>
     internal bool Wants(ShardGroup group) => _wishes.ContainsKey(group.Number);
@@ -71,8 +77,8 @@ internal sealed class SimulatedRegion(
     }
 
     /// <summary>Runs the action in the node's process, which may be paused or dead by then.</summary>
-    private void Post(Action action) =>
-        parts.Time.CreateTimer(_ => action(), null, sharding.DrawWay(), Timeout.InfiniteTimeSpan);
+    private void Post(Action action, TimeSpan delay = default) =>
+        parts.Time.CreateTimer(_ => action(), null, sharding.DrawWay() + delay, Timeout.InfiniteTimeSpan);
 
     private async Task TakeAsync(ShardGroup group)
     {

@@ -17,6 +17,7 @@ internal sealed class SimulatedSharding : IDisposable
     private readonly Place[] _places;
     private readonly List<SimulatedRegion> _members = [];
     private readonly ITimer _turns;
+    private TimeSpan _coordinatorFrom;
 
     public SimulatedSharding(SimulatedClusterDatabase database, int seed = 1)
     {
@@ -32,6 +33,18 @@ internal sealed class SimulatedSharding : IDisposable
     /// <summary>Whether errors include treating live nodes as dead, which forces them to rejoin.</summary>
     public bool EndsMembers { get; set; }
 
+    /// <summary>The longest time until a moving group is released, and again until it is taken.</summary>
+    public TimeSpan HandOffTime { get; set; }
+
+    /// <summary>How long a member takes to leave. If it is the oldest, there is no coordinator meanwhile.</summary>
+    public TimeSpan LeaveTime { get; set; }
+
+    /// <summary>The number of members that began to leave while a group had no owner, or a draining one.</summary>
+    public int EarlyLeaves { get; private set; }
+
+    /// <summary>The number of members that were removed because the table marked them as down.</summary>
+    public int Downed { get; private set; }
+
     public bool HasMembers => _members.Count > 0;
 
     private TimeSpan Now => _database.Scheduler.Time.Now;
@@ -42,6 +55,12 @@ internal sealed class SimulatedSharding : IDisposable
     public void Dispose() => _turns.Dispose();
 
     internal void Add(SimulatedRegion member) => _members.Add(member);
+
+    internal void BeginLeave(SimulatedRegion member)
+    {
+        EarlyLeaves += _places.Any(static place => place.At is not { IsDraining: false }) ? 1 : 0;
+        _coordinatorFrom = _members.IndexOf(member) == 0 ? Now + LeaveTime : _coordinatorFrom;
+    }
 
     internal void Remove(SimulatedRegion member)
     {
@@ -61,11 +80,12 @@ internal sealed class SimulatedSharding : IDisposable
         // Like lease-based downing, remove every member that the table marks as down.
         foreach (var dead in _members.FindAll(member => !_database.IsCurrent(member.Self)))
         {
+            Downed++;
             dead.BeEnded();
             Remove(dead);
         }
 
-        if (Errors == 0 && IsSettled())
+        if (Now < _coordinatorFrom || (Errors == 0 && IsSettled()))
         {
             return;
         }
@@ -173,9 +193,10 @@ internal sealed class SimulatedSharding : IDisposable
             if (place.At == from && place.IsMoving)
             {
                 place.At = null;
+                place.NotBefore = Now + DrawHandOff();
                 place.IsMoving = false;
             }
-        });
+        }, DrawHandOff());
     }
 
     private void Err()
@@ -205,6 +226,8 @@ internal sealed class SimulatedSharding : IDisposable
 
     private SimulatedRegion? Least() => _members.Where(static member => !member.IsDraining)
         .MinBy(member => _places.Count(place => place.At == member));
+
+    private TimeSpan DrawHandOff() => HandOffTime > TimeSpan.Zero ? Draw(HandOffTime) : TimeSpan.Zero;
 
     private TimeSpan Draw(TimeSpan upTo) => TimeSpan.FromTicks(_random.NextInt64(upTo.Ticks + 1));
 

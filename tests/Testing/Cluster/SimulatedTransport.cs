@@ -59,6 +59,8 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
 
     public bool ReachesAllMembers => true;
 
+    private bool IsDraining => _homes.Nodes.Any(node => node.Peer == _homes.Self && node.State == NodeState.Draining);
+
     public bool IsUp(NodePeer peer) => Links.IsUp(peer);
 
     /// <summary>Starts again under a new incarnation, as a new actor system does.</summary>
@@ -78,6 +80,7 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     }
 
     public bool TrySend(NodeEnvelope envelope) => Alter(envelope.Message) is not { } message
+        || (envelope.Request != 0 && _network.DrawHandOffLoss() && IsDraining)
         || TrySend(envelope.To, 'n', _frames.Write(envelope with { Message = message }), Traffic.Asks);
 
     public void CountUnsent(bool isFull)
@@ -116,7 +119,7 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     {
         if (frame[0] == 'e')
         {
-            Deliver(_frames.Read(EntityFrame.Parser.ParseFrom(frame.AsSpan(1))));
+            Arrive(_frames.Read(EntityFrame.Parser.ParseFrom(frame.AsSpan(1))));
         }
         else
         {
@@ -157,9 +160,25 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
             case { Kind: HomeKind.There } home:
                 Send(home.Peer, envelope);
                 break;
+            case var _ when _network.DrawHandOffLoss():
+                _network.Lost++;
+                break;
             default:
                 _buffer.Add(envelope);
                 break;
+        }
+    }
+
+    /// <summary>A draining node's region forwards what arrives late, if the node stays for long enough.</summary>
+    private void Arrive(EntityEnvelope envelope)
+    {
+        if (_homes.Find(envelope.To.Shard).Kind == HomeKind.Moving && IsDraining)
+        {
+            Route(envelope);
+        }
+        else
+        {
+            Deliver(envelope);
         }
     }
 

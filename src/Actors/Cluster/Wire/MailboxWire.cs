@@ -1,8 +1,6 @@
 using System.Runtime.Serialization;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes.Folders;
 using Kind = MailCluster.Actors.Cluster.Wire.Body.KindOneofCase;
 
 namespace MailCluster.Actors.Cluster.Wire;
@@ -22,16 +20,7 @@ internal static class MailboxWire
             new() { MaildropShown = new() { Exists = true, Messages = totals.Messages, Octets = totals.Octets } },
         MailboxProtocol.Totals => new() { MaildropShown = new() },
         MailboxProtocol.Change change => new() { ChangeMailbox = ChangeWire.Write(change.Value, change.Bodies) },
-        MailboxProtocol.Changed { Value: var changed } => new()
-        {
-            MailboxChangeEnded = new()
-            {
-                Outcome = (uint)changed.Outcome,
-                Modseq = changed.ModSeq.Value,
-                UidValidity = changed.UidValidity.Value,
-                FirstUid = changed.FirstUid.Value,
-            },
-        },
+        MailboxProtocol.Changed changed => new() { MailboxChangeEnded = ChangeWire.Write(changed.Value) },
         MailboxProtocol.JoinDelivery join => new() { JoinDelivery = join.Delivery },
         MailboxProtocol.Prepare => new() { PrepareDelivery = true },
         _ => null,
@@ -49,9 +38,7 @@ internal static class MailboxWire
             body.MaildropShown is { Exists: true } shown ? new((int)shown.Messages, shown.Octets) : null),
         Kind.ChangeMailbox when ChangeWire.Read(body.ChangeMailbox) is var (change, bodies) =>
             new MailboxProtocol.Change(change, bodies),
-        Kind.MailboxChangeEnded when body.MailboxChangeEnded is var ended => new MailboxProtocol.Changed(new(
-            (ChangeOutcome)ended.Outcome, new ModSeq(ended.Modseq), new UidValidity(ended.UidValidity),
-            new Uid(ended.FirstUid))),
+        Kind.MailboxChangeEnded => new MailboxProtocol.Changed(ChangeWire.Read(body.MailboxChangeEnded)),
         Kind.JoinDelivery => new MailboxProtocol.JoinDelivery(body.JoinDelivery),
         Kind.PrepareDelivery => new MailboxProtocol.Prepare(),
         _ => null,

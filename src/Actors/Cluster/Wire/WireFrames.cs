@@ -23,7 +23,7 @@ internal interface ISourceRefSerializer
 /// <param name="cluster">The cluster's id.</param>
 internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSerializer streams)
 {
-    /// <summary>The wire version that this program speaks. Version 4 adds delivery fields to version 3.</summary>
+    /// <summary>The wire version that this program speaks. Version 4 adds delivery fields and write keys.</summary>
     public const int Version = 4;
 
     private readonly uint _cluster =
@@ -43,6 +43,9 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
             Shard = (uint)envelope.To.Shard.Number,
             From = Write(envelope.From),
             Request = envelope.Request,
+            Key = envelope.Key is { } key
+                ? new() { Requester = key.Requester.Value, Slot = key.Slot, Sequence = key.Sequence }
+                : null,
         };
         if (envelope.Deadline is not null)
         {
@@ -88,6 +91,7 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
         {
             From = from,
             Request = frame.Request,
+            Key = frame.Key is { } key ? new(new(key.Requester), key.Slot, key.Sequence) : null,
             ReplyTo = relay.ReplyTo(from, frame.Request),
             Deadline = frame.HasPatienceMilliseconds
                 ? relay.After(TimeSpan.FromMilliseconds(frame.PatienceMilliseconds))

@@ -79,6 +79,18 @@ internal static class ChangeWire
             _ => null,
         };
 
+    public static Wire.MailboxChangeEnded Write(MailboxChanged changed) => new()
+    {
+        Outcome = (uint)changed.Outcome,
+        Modseq = changed.ModSeq.Value,
+        UidValidity = changed.UidValidity.Value,
+        FirstUid = changed.FirstUid.Value,
+    };
+
+    public static MailboxChanged Read(Wire.MailboxChangeEnded ended) => new(
+        (ChangeOutcome)ended.Outcome, new ModSeq(ended.Modseq), new UidValidity(ended.UidValidity),
+        new Uid(ended.FirstUid));
+
     private static Wire.ImportIntoFolder Write(
         MailboxChange.Import import, ImmutableArray<StoreOperation.InsertBody> bodies)
     {

@@ -24,19 +24,25 @@ internal static class ClusterChanges
     /// </summary>
     public static readonly MailboxProtocol.Changed PartsMissing = new(new MailboxChanged((ChangeOutcome)byte.MaxValue));
 
-    private const int TransfersMax = 3;
+    /// <summary>How often the parts are sent if the mailbox moves in between.</summary>
+    public const int TransfersMax = 3;
 
     public static ValueTask<MailboxProtocol.Changed> SendAsync(
-        EntityRelay relay, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline)
+        MailboxWrites writes, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline) => writes.RunAsync(
+            write => SendAsync(writes.Relay, mailbox, change, deadline, write), IsTaken,
+            static receipt => new(ChangeWire.Read(MailboxChangeEnded.Parser.ParseFrom(receipt))));
+
+    private static ValueTask<MailboxProtocol.Changed> SendAsync(
+        EntityRelay relay, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline, KeyedWrite? write)
     {
-        // Setting flags twice is harmless, but adding a message twice duplicates it unless it has an import key.
+        // These changes may be repeated even without a key.
         var isRepeatable = change.Value is MailboxChange.SetFlags or MailboxChange.Subscribe or MailboxChange.SeeRecent
             or MailboxChange.Import or MailboxChange.EndImport;
         var encoded = ChangeWire.Write(change.Value, change.Bodies);
         var octets = encoded.CalculateSize();
         if (octets > PartOctets)
         {
-            return SendPartsAsync(relay, mailbox, encoded.ToByteArray(), deadline, isRepeatable);
+            return SendPartsAsync(relay, mailbox, encoded.ToByteArray(), deadline, isRepeatable, write);
         }
 
         // The region may hold the request after the caller has given up and has reused its buffers.
@@ -45,13 +51,14 @@ internal static class ClusterChanges
         {
             Octets = octets,
         };
-        return relay.AskAsync<MailboxProtocol.Changed>(EntityAddress.Of(mailbox), copy, deadline, isRepeatable);
+        return relay.AskAsync<MailboxProtocol.Changed>(EntityAddress.Of(mailbox), copy, deadline, isRepeatable, write);
     }
 
     private static bool IsTaken(MailboxProtocol.Changed reply) => reply.Value.Outcome == ChangeOutcome.Done;
 
     private static async ValueTask<MailboxProtocol.Changed> SendPartsAsync(
-        EntityRelay relay, MailboxId mailbox, ReadOnlyMemory<byte> octets, TimeSpan deadline, bool isRepeatable)
+        EntityRelay relay, MailboxId mailbox, ReadOnlyMemory<byte> octets, TimeSpan deadline, bool isRepeatable,
+        KeyedWrite? write)
     {
         var since = relay.Time.GetTimestamp();
         for (var attempt = 1; attempt <= TransfersMax; attempt++)
@@ -70,7 +77,7 @@ internal static class ClusterChanges
                 };
                 reply = await relay.AskAsync<MailboxProtocol.Changed>(
                     EntityAddress.Of(mailbox), part, deadline - relay.Time.GetElapsedTime(since),
-                    isRepeatable || part.IsMore);
+                    isRepeatable || part.IsMore, part.IsMore ? null : write);
             }
 
             if (reply.Value.Outcome != PartsMissing.Value.Outcome)

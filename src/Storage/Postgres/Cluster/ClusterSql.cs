@@ -90,7 +90,8 @@ internal static class ClusterSql
     public const string Take =
         "UPDATE shard s SET owner = $1, incarnation = $2, epoch = s.epoch + 1 "
         + "WHERE s.cell = 0 AND s.number / 8 = ANY ($3) AND s.owner IS NULL AND NOT EXISTS (SELECT FROM shard o "
-        + "WHERE o.cell = 0 AND o.number / 8 = s.number / 8 AND (o.owner <> $1 OR o.incarnation <> $2)) "
+        + "WHERE o.cell = 0 AND o.number BETWEEN s.number / 8 * 8 AND s.number / 8 * 8 + 7 "
+        + "AND (o.owner <> $1 OR o.incarnation <> $2)) "
         + "AND EXISTS (SELECT FROM node WHERE id = $1 AND incarnation = $2 AND state <> 3 "
         + "AND lease_until > clock_timestamp())";
 

@@ -46,8 +46,11 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         object[] values = [node.Name, node.Address, lease, node.Version, node.WireVersion];
         var peer = await ChangeAsync(
             async change =>
-                await change.FindAsync(ClusterSql.Rejoin, ReadPeer, values).ConfigureAwait(false)
-                    ?? await change.FindAsync(ClusterSql.Join, ReadPeer, values).ConfigureAwait(false),
+            {
+                _ = await change.RunAsync(ReceiptSql.DeleteOld).ConfigureAwait(false);
+                return await change.FindAsync(ClusterSql.Rejoin, ReadPeer, values).ConfigureAwait(false)
+                    ?? await change.FindAsync(ClusterSql.Join, ReadPeer, values).ConfigureAwait(false);
+            },
             static peer => peer is not null,
             cancellationToken).ConfigureAwait(false);
         return peer is { } place

@@ -1,0 +1,91 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Storage;
+
+namespace MailCluster.Actors.Mailboxes;
+
+/// <summary>
+/// Gives each change of folders or collections in a cluster an idempotency key, so that the relay can repeat it. The
+/// store commits one attempt at most. If the reply to that attempt is lost, it is read from the store (decision 64).
+/// </summary>
+internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
+{
+    private readonly Lock _gate = new();
+    private readonly ClusterUpgrade _upgrade = new(() => relay.Homes.Nodes);
+
+    /// <summary>There are as many slots as there were writes at one time.</summary>
+    private readonly Stack<int> _freeSlots = [];
+    private int _slots;
+
+    /// <summary>It starts from the clock, because a restored database can give out an incarnation again.</summary>
+    private long _sequence = relay.Time.GetUtcNow().UtcTicks;
+
+    public EntityRelay Relay => relay;
+
+    /// <param name="send">Sends the request. It gets null during a rolling upgrade from 0.6.</param>
+    /// <param name="readReceipt">Decodes a reply that the mailbox has stored.</param>
+    /// <exception cref="AskFailedException">
+    /// After <see cref="AskFailure.NotHere"/> or <see cref="AskFailure.MailboxFull"/> nothing was done. Otherwise the
+    /// result is unknown.
+    /// </exception>
+    public async ValueTask<TReply> RunAsync<TReply>(
+        Func<KeyedWrite?, ValueTask<TReply>> send, Func<TReply, bool> isDone, Func<byte[], TReply> readReceipt)
+        where TReply : class
+    {
+        if (!_upgrade.IsComplete)
+        {
+            return await send(null);
+        }
+
+        var write = new KeyedWrite(NextKey(), _upgrade);
+        try
+        {
+            TReply? reply = null;
+            try
+            {
+                reply = await send(write);
+                if (isDone(reply) || !write.IsInDoubt)
+                {
+                    return reply;
+                }
+            }
+            catch (AskFailedException) when (write.IsInDoubt)
+            {
+                // The store knows the result.
+            }
+
+            return await SettleAsync(write) is { } receipt
+                ? readReceipt(receipt)
+                : reply ?? throw new AskFailedException(AskFailure.NotHere);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _freeSlots.Push(write.Key.Slot);
+            }
+        }
+    }
+
+    private WriteKey NextKey()
+    {
+        lock (_gate)
+        {
+            return new(relay.Homes.Self.Incarnation, _freeSlots.TryPop(out var slot) ? slot : _slots++, ++_sequence);
+        }
+    }
+
+    private async Task<byte[]?> SettleAsync(KeyedWrite write)
+    {
+        try
+        {
+            var receipt = await store.SettleAsync(write.Key);
+            return receipt is not null || write.IsKeyChecked
+                ? receipt
+                : throw new AskFailedException(AskFailure.Interrupted);
+        }
+        catch (StoreUnavailableException)
+        {
+            throw new AskFailedException(AskFailure.Interrupted);
+        }
+    }
+}
