@@ -312,3 +312,19 @@ tests:
               summary: "500 bodies are waiting in the database, and none has been moved for two hours"
               description: "These bodies were stored while the object store was unavailable. Run `mailcluster store status` to see why they are not moved."
       - { eval_time: 45m, alertname: MailClusterObjectsUnreadable, exp_alerts: [] }
+  - name: a job stays overdue while it moves to another node, and a paused job raises no alert
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_job_overdue{name="junk-expiry",instance="node1:8080"}', values: "1x9 0x30" }
+      - { series: 'mailcluster_job_overdue{name="junk-expiry",instance="node2:8080"}', values: "0x9 1x14 0x15" }
+      - { series: 'mailcluster_job_overdue{name="directory-sync",instance="node1:8080"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: MailClusterJobOverdue, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: MailClusterJobOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, name: "junk-expiry" }
+            exp_annotations:
+              summary: "The background job junk-expiry is overdue"
+              description: "The job keeps failing, or it hangs. Run `mailcluster jobs` to see its node and its error."
+      - { eval_time: 30m, alertname: MailClusterJobOverdue, exp_alerts: [] }

@@ -212,3 +212,12 @@ groups:
         annotations:
           summary: "{{ $value }} bodies are waiting in the database, and none has been moved for two hours"
           description: "These bodies were stored while the object store was unavailable. Run `mailcluster store status` to see why they are not moved."
+  - name: mailcluster-jobs
+    rules:
+      - alert: MailClusterJobOverdue
+        expr: max by (name) (mailcluster_job_overdue) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The background job {{ $labels.name }} is overdue"
+          description: "The job keeps failing, or it hangs. Run `mailcluster jobs` to see its node and its error."

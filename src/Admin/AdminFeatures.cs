@@ -18,6 +18,7 @@ using MailCluster.Admin.DomainClaims;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.Pools;
@@ -134,5 +135,6 @@ internal static class AdminFeatures
             TraceCommand.AddTo),
         new([typeof(BodyOperations)], BodyEndpoints.Map, () => BodyJson.Default, null),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
+        new([typeof(JobOperations)], JobEndpoints.Map, () => JobJson.Default, JobCommand.AddTo),
     ];
 }

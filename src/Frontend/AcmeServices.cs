@@ -52,6 +52,7 @@ internal static class AcmeServices
             .AddSingleton<RenewalInformation>();
         services.AddSingleton(static provider => ActivatorUtilities.CreateInstance<AcmeService>(
             provider, (Func<CancellationToken, Task>)provider.GetRequiredService<StoredCertificates>().RefreshAsync));
+        services.AddJobs<AcmeService>(static acme => acme.CreateJobs());
         services.AddSingleton<StoredCertificates>().AddSingleton<OpenChallenges>().AddSingleton<AlpnChallenges>();
         services.AddSingleton(
             WebArea.At("acme", HttpChallenges.Path, static provider =>

@@ -26,7 +26,7 @@ internal static class BodyServices
 
         var storage = Create();
         await storage.StartAsync(store.Committer, CancellationToken.None);
-        services.AddSingleton(_ => storage).AddHostedService<Maintenance>();
+        services.AddSingleton(_ => storage).AddJobs<BodyStorage>(static bodies => bodies.CreateJobs());
         AddTrial(storage.Bucket);
         if (storage.Bucket is { } bucket)
         {
@@ -45,10 +45,5 @@ internal static class BodyServices
                 Storage.History.HistoryLog.Trial(loggers.CreateLogger("MailCluster.Store"), warning);
             }
         }
-    }
-
-    private sealed class Maintenance(BodyStorage storage) : BackgroundService
-    {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => storage.RunAsync(stoppingToken);
     }
 }

@@ -74,6 +74,7 @@ internal static class Composition
                     new SqliteStoreOptions
                     {
                         DataDirectory = options.Node.DataDirectory, Removed = options.Quota.Removed,
+                        RunsOwnJobs = false,
                     },
                     time, foundation.Loggers, foundation.Meters)
                 : cluster.Mail;
@@ -107,7 +108,7 @@ internal static class Composition
         Name = options.Node.Name,
         DataDirectory = options.Node.DataDirectory,
         ConnectionString = options.Store.ConnectionString,
-        Store = options.Store.Pools with { Removed = options.Quota.Removed },
+        Store = options.Store.Pools with { Removed = options.Quota.Removed, RunsOwnJobs = false },
         Endpoint = options.Cluster.Endpoints[0],
         AdvertisedAddress = options.AdvertisedAddress!,
         AcceptsMailWhenCutOff = options.Cluster.AcceptMailWhenCutOff,
@@ -162,11 +163,10 @@ internal static class Composition
         services.AddDav(options.Dav);
         services.AddAcme(options);
         services.AddDiscovery(options);
-        services.AddHostedService<DkimRotation>();
+        AddJobs(services, options, store);
         services.AddManagement(options);
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);
-        services.AddSingleton(options.Audit).AddHostedService<AuditRetention>();
         services.Configure<HostOptions>(
             host => host.ShutdownTimeout = options.Node.DrainTimeout + TimeSpan.FromSeconds(30));
         services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);
@@ -254,6 +254,17 @@ internal static class Composition
             provider.GetRequiredService<DeliveryOptions>(), provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<DeliveryMetrics>(), provider.GetRequiredService<OpenFolders>()));
         services.AddSingleton(provider => provider.GetRequiredService<IMailStore>().Mailboxes);
+    }
+
+    private static void AddJobs(IServiceCollection services, MailClusterOptions options, IMailStore store)
+    {
+        services.AddJobRunner(store);
+        services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
+        services.AddSingleton(options.Audit).AddJobs<AuditLog>(log => [AuditRetention.CreateJob(log, options.Audit)]);
+        services.AddJobs<MailTrace>(static trace => trace.CreateJobs());
+        services.AddJobs<UnsentMailWatch>(static watch => watch.CreateJobs());
+        services.AddSingleton<RetentionSearch>().AddJobs<IServiceProvider>(static provider =>
+            [provider.GetRequiredService<RetentionSweep>().CreateJob(provider.GetRequiredService<RetentionSearch>())]);
     }
 
     private static void AddSpool(IServiceCollection services) =>

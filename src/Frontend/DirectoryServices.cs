@@ -13,6 +13,7 @@ internal static class DirectoryServices
         services.AddSingleton(options).AddSingleton<LdapConnector>().AddSingleton<DirectoryClient>();
         services.AddSingleton<TenantDirectoryStore>().AddSingleton<DirectorySyncStore>();
         services.AddSingleton<DirectoryMetrics>().AddSingleton<DirectorySchedule>();
+        services.AddJobs<DirectorySchedule>(static schedule => [schedule.CreateJob()]);
         services.AddSingleton<DirectorySync>().AddSingleton<IDirectoryLogins, DirectoryLogins>();
         services.AddSingleton<Func<DirectorySync>>(static provider => provider.GetRequiredService<DirectorySync>);
         services.AddSingleton(static provider => new PasswordVerifier(

@@ -4,13 +4,13 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Nodes;
 using MailCluster.Cluster;
@@ -46,6 +46,7 @@ internal sealed class Node(
     List<(string Binding, ListenOptions Options)> http) : IAsyncDisposable
 {
     private MailEdges? _edges;
+    private JobRunner? _jobs;
 
     public MailClusterOptions Options => options;
 
@@ -74,6 +75,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<PolicyMetrics>();
         _ = app.Services.GetRequiredService<AcmeMetrics>();
+        _ = app.Services.GetRequiredService<JobRunner>();
         _ = app.Services.GetRequiredService<Storage.Bodies.BodyStorage>();
         _ = app.Services.GetRequiredService<DirectoryMetrics>();
         if (cluster is null)
@@ -101,7 +103,10 @@ internal sealed class Node(
         _edges = app.Services.GetRequiredService<MailEdges>();
         await (health?.DisposeAsync() ?? ValueTask.CompletedTask);
         await app.StartAsync(cancellationToken);
-        app.Services.GetService<AcmeService>()?.Start();
+
+        // The listeners already need the node's own jobs, which load certificates. The others wait for the cluster.
+        var jobs = app.Services.GetJobs().ToLookup(static job => job.Scope == JobScope.Node);
+        _jobs = app.Services.GetRequiredService<JobRunner>().Start(jobs[true]);
         if (cluster is not null)
         {
             // Register the handlers for requests from other nodes before the node joins.
@@ -113,11 +118,8 @@ internal sealed class Node(
         }
 
         _ = app.Services.GetRequiredService<OutboundMail>();
-        app.Services.GetRequiredService<UnsentMailWatch>().Start();
         _ = app.Services.GetRequiredService<QuietCollection>();
-        app.Services.GetRequiredService<RetentionSweep>().Start();
-        app.Services.GetRequiredService<MailTrace>().Start();
-        app.Services.GetRequiredService<DirectorySchedule>().Start();
+        _jobs.Start(jobs[false]);
         app.Services.GetRequiredService<NodeStatus>().Serve();
     }
 
@@ -146,7 +148,9 @@ internal sealed class Node(
 
     public async ValueTask DisposeAsync()
     {
-        // Close the clients first, then stop the actors while the store that they write to is still open.
+        await (_jobs?.DisposeAsync() ?? ValueTask.CompletedTask);
+
+        // Close the clients, then stop the actors while the store that they write to is still open.
         if (_edges is not null)
         {
             await _edges.DisposeAsync();

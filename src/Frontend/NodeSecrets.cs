@@ -23,12 +23,7 @@ internal static class NodeSecrets
         services.AddSingleton(protector).AddSingleton(_ => encryption);
         if (options.Store.MasterKeyFile is not null || cluster is not null)
         {
-            services.AddHostedService<EncryptionService>();
+            services.AddJobs<StoreEncryption>(static secrets => [secrets.CreateJob()]);
         }
-    }
-
-    private sealed class EncryptionService(StoreEncryption encryption) : BackgroundService
-    {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => encryption.RunAsync(stoppingToken);
     }
 }

@@ -22,6 +22,8 @@ internal static class PolicyServices
         services.AddSingleton<RecipientChecks>().AddSingleton<JunkSorter>().AddSingleton<SortedDelivery>();
         services.AddSingleton<RemoteQuarantine>();
         services.AddSingleton<Func<IRemoteQuarantine>>(provider => provider.GetRequiredService<RemoteQuarantine>);
-        services.AddSingleton<IncomingPolicy>().AddHostedService<JunkExpiry>();
+        services.AddSingleton<IncomingPolicy>().AddSingleton<JunkExpiry>();
+        services.AddJobs<JunkExpiry>(static junk => junk.CreateJobs());
+        services.AddJobs<Greylist>(static greylist => [greylist.CreateJob()]);
     }
 }

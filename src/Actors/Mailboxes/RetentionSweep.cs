@@ -1,3 +1,4 @@
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Microsoft.Extensions.Logging;
@@ -35,11 +36,15 @@ public sealed record RetentionOptions
 
 /// <summary>
 /// Removes messages that are older than their mailbox's retention period, one mailbox at a time. Removal goes through
-/// the mailbox's actor, which removes only the listed messages (invariant I5). Each node sweeps the mailboxes that it
-/// owns, and only those that have a retention period.
+/// the mailbox's actor, which removes only the listed messages (invariant I5).
 /// </summary>
 public sealed class RetentionSweep : IAsyncDisposable
 {
+    /// <summary>The job reads this many rows per interval, so that its load does not grow with the host.</summary>
+    private const double RowsPerInterval = 500_000;
+
+    private const int RowsPerBatch = 1024;
+
     private readonly IQuotaStore _store;
     private readonly ICommitter _committer;
     private readonly Maildrops _maildrops;
@@ -47,8 +52,7 @@ public sealed class RetentionSweep : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly QuotaMetrics _metrics;
     private readonly ILogger _log;
-    private readonly CancellationTokenSource _stop = new();
-    private Task _loop = Task.CompletedTask;
+    private JobRunner? _ownRunner;
 
     public RetentionSweep(
         IQuotaStore store, ICommitter committer, Maildrops maildrops, RetentionOptions options, TimeProvider time,
@@ -64,41 +68,57 @@ public sealed class RetentionSweep : IAsyncDisposable
     }
 
     /// <summary>Sweeps immediately and then at the configured interval, until disposed.</summary>
-    public void Start() => _loop = RunAsync();
-
-    public async ValueTask DisposeAsync()
+    /// <remarks>A node uses its own job runner instead, and sweeps once for the whole cluster.</remarks>
+    public void Start() => _ownRunner = new JobRunner(_time, _log).Start(CreateJob(async (_, stop) =>
     {
-        await _stop.CancelAsync();
-        await _loop;
-        _stop.Dispose();
-    }
+        await SweepAsync(stop);
+        return JobStep.Done;
+    }));
 
-    /// <summary>Removes all messages that have expired and returns their number.</summary>
+    public ValueTask DisposeAsync() => _ownRunner?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>Removes all expired messages from this node's mailboxes and returns their number.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<int> SweepAsync(CancellationToken cancellationToken)
     {
-        var (messages, mailboxes) = (0, 0);
-        var isFirst = true;
-        await foreach (var page in _store.FindRetentionAsync(
-            _options.PresetDays, _time.GetUtcNow(), _options.PageMailboxes, cancellationToken))
+        var (messages, now) = (0, _time.GetUtcNow());
+        for (MailboxId? from = new MailboxId(0); from is { } after;)
         {
-            if (!isFirst)
-            {
-                await Task.Delay(_options.Pause, _time, cancellationToken);
-            }
+            var page = await _store.ListRetentionAsync(
+                after, _options.PresetDays, now, _options.PageMailboxes, cancellationToken);
+            messages += await SweepAsync(
+                page.Candidates.Where(candidate => _maildrops.IsHome(candidate.Mailbox)), null, cancellationToken);
+            from = page.Next;
+            await Task.Delay(from is null ? TimeSpan.Zero : _options.Pause, _time, cancellationToken);
+        }
 
-            isFirst = false;
-            foreach (var candidate in page)
-            {
-                if (!_maildrops.IsHome(candidate.Mailbox))
-                {
-                    continue;
-                }
+        return messages;
+    }
 
-                var gone = await SweepAsync(candidate, cancellationToken);
-                messages += gone;
-                mailboxes += gone > 0 ? 1 : 0;
-            }
+    internal Job CreateJob(IRetentionSearch search) => CreateJob(async (position, stop) =>
+    {
+        var batch = await search.FindAsync(position, _options.PresetDays, _time.GetUtcNow(), RowsPerBatch, stop);
+        await SweepAsync(batch.Candidates, search, stop);
+
+        // Even a batch of few rows costs several statements.
+        var share = Math.Max(batch.Examined, RowsPerBatch / 2) / RowsPerInterval;
+        return batch.Next is { } next ? JobStep.More(next, _options.Interval * share) : JobStep.Done;
+    });
+
+    private Job CreateJob(JobBatch batch) => new("mail-retention", JobScope.Cluster, _options.Interval, batch)
+    {
+        LogOutage = failure => MailboxLog.RetentionFailed(_log, failure),
+    };
+
+    private async Task<int> SweepAsync(
+        IEnumerable<RetentionCandidate> candidates, IRetentionSearch? search, CancellationToken cancellationToken)
+    {
+        var (messages, mailboxes) = (0, 0);
+        foreach (var candidate in candidates)
+        {
+            var gone = await SweepAsync(candidate, search, cancellationToken);
+            messages += gone;
+            mailboxes += gone > 0 ? 1 : 0;
         }
 
         if (messages > 0)
@@ -109,7 +129,8 @@ public sealed class RetentionSweep : IAsyncDisposable
         return messages;
     }
 
-    private async Task<int> SweepAsync(RetentionCandidate candidate, CancellationToken cancellationToken)
+    private async Task<int> SweepAsync(
+        RetentionCandidate candidate, IRetentionSearch? search, CancellationToken cancellationToken)
     {
         var gone = 0;
         ExpiredMessages expired;
@@ -137,36 +158,18 @@ public sealed class RetentionSweep : IAsyncDisposable
         }
         while (!expired.IsAll);
 
-        // There is no need to wait. If this write is lost, the next sweep examines the mailbox again.
-        new CommitUnit(1).Contribute(
-            _committer,
-            null,
-            new StoreOperation.RaiseOldest(
-                candidate.Mailbox, FolderId.Inbox, expired.OldestKept, expired.LastNumber));
+        var raise = new StoreOperation.RaiseOldest(
+            candidate.Mailbox, FolderId.Inbox, expired.OldestKept, expired.LastNumber);
+        if (search is null || _maildrops.IsHome(candidate.Mailbox))
+        {
+            // There is no need to wait. If this write is lost, the next sweep examines the mailbox again.
+            new CommitUnit(1).Contribute(_committer, null, raise);
+        }
+        else
+        {
+            await search.RaiseOldestAsync(raise, cancellationToken);
+        }
+
         return gone;
-    }
-
-    private async Task RunAsync()
-    {
-        try
-        {
-            while (true)
-            {
-                try
-                {
-                    await SweepAsync(_stop.Token);
-                }
-                catch (StoreUnavailableException failure)
-                {
-                    MailboxLog.RetentionFailed(_log, failure);
-                }
-
-                await Task.Delay(_options.Interval, _time, _stop.Token);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The node is shutting down.
-        }
     }
 }

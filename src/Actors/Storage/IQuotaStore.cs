@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
@@ -82,27 +81,6 @@ public interface IQuotaStore
     /// </param>
     ValueTask<RetentionPage> ListRetentionAsync(
         MailboxId after, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken);
-
-    /// <summary>
-    /// Yields every mailbox that may hold expired messages, in any order. A store can do that without visiting the
-    /// mailboxes that have no retention. About <paramref name="limit"/> rows are read for each page.
-    /// </summary>
-    internal IAsyncEnumerable<ImmutableArray<RetentionCandidate>> FindRetentionAsync(
-        int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
-        ScanRetentionAsync(this, presetDays, now, limit, cancellationToken);
-
-    /// <summary>Yields the pages of <see cref="ListRetentionAsync"/>, which visits every mailbox.</summary>
-    internal static async IAsyncEnumerable<ImmutableArray<RetentionCandidate>> ScanRetentionAsync(
-        IQuotaStore store, int? presetDays, DateTimeOffset now, int limit,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (MailboxId? from = new MailboxId(0); from is { } after;)
-        {
-            var page = await store.ListRetentionAsync(after, presetDays, now, limit, cancellationToken);
-            yield return page.Candidates;
-            from = page.Next;
-        }
-    }
 
     /// <summary>Returns the shortest retention in days that is set at any level, or null if none is set.</summary>
     ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
@@ -34,13 +35,13 @@ public sealed class MailTrace : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly TraceMetrics _metrics;
     private readonly ILogger _log;
-    private readonly CancellationTokenSource _stop = new();
     private readonly Queue<Block> _full = [];
     private Block? _open;
     private readonly Dictionary<string, int> _refusals = [];
     private DateTimeOffset _refusalsSince;
     private Dictionary<long, MailTraffic> _traffic = [];
-    private Task _loop = Task.CompletedTask;
+    private JobRunner? _ownRunner;
+    private long _trafficWritten;
     private long _written;
     private bool _isFailing;
 
@@ -52,7 +53,7 @@ public sealed class MailTrace : IAsyncDisposable
         _time = time;
         _metrics = metrics;
         _log = log.CreateLogger("MailCluster.Trace");
-        _written = time.GetTimestamp();
+        _written = _trafficWritten = time.GetTimestamp();
     }
 
     public bool IsOn => _options.KeepFor > TimeSpan.Zero;
@@ -60,7 +61,14 @@ public sealed class MailTrace : IAsyncDisposable
     /// <summary>Also receives every event, even if the trace is turned off.</summary>
     internal ActivityRecorder? Activity { get; init; }
 
-    public void Start() => _loop = RunAsync();
+    /// <summary>Writes and trims in the background, until disposed. A node uses its own job runner instead.</summary>
+    public void Start() => _ownRunner = new JobRunner(_time, _log).Start(CreateJobs());
+
+    internal Job[] CreateJobs() =>
+    [
+        new("trace-write", JobScope.Node, Tick, WriteIfDueAsync) { FirstDelay = Tick },
+        new("trace-retention", JobScope.Cluster, TrimInterval, TrimAsync) { FirstDelay = Tick },
+    ];
 
     /// <summary>Records an event at the present time; thread-safe.</summary>
     public void Add(in TraceEvent what)
@@ -107,10 +115,8 @@ public sealed class MailTrace : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync();
-        await _loop;
+        await (_ownRunner?.DisposeAsync() ?? ValueTask.CompletedTask);
         await FlushAsync(CancellationToken.None);
-        _stop.Dispose();
         _writing.Dispose();
     }
 
@@ -265,48 +271,21 @@ public sealed class MailTrace : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync()
+    private async Task<JobStep> WriteIfDueAsync(string position, CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(Tick, _time);
-        var (trimmed, counted) = (0L, _time.GetTimestamp());
-        try
+        if (_full.Count > 0 || _time.GetElapsedTime(_written) >= _options.WriteInterval)
         {
-            while (await timer.WaitForNextTickAsync(_stop.Token))
-            {
-                if (_full.Count > 0 || _time.GetElapsedTime(_written) >= _options.WriteInterval)
-                {
-                    var withTraffic = _time.GetElapsedTime(counted) >= TrafficInterval;
-                    counted = withTraffic ? _time.GetTimestamp() : counted;
-                    await FlushAsync(withTraffic, _stop.Token);
-                }
+            var withTraffic = _time.GetElapsedTime(_trafficWritten) >= TrafficInterval;
+            _trafficWritten = withTraffic ? _time.GetTimestamp() : _trafficWritten;
+            await FlushAsync(withTraffic, cancellationToken);
+        }
 
-                if (trimmed == 0 || _time.GetElapsedTime(trimmed) >= TrimInterval)
-                {
-                    trimmed = _time.GetTimestamp();
-                    await TrimAsync(_stop.Token);
-                }
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The node is shutting down.
-        }
+        return _isFailing ? throw new StoreUnavailableException("The last write of the trace failed.") : JobStep.Done;
     }
 
-    private async Task TrimAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            var before = TracePacking.IdOf(_time.GetUtcNow() - _options.KeepFor);
-            while (await _store.TrimAsync(before, _options.EventsMax, cancellationToken))
-            {
-            }
-        }
-        catch (StoreUnavailableException failure)
-        {
-            TraceLog.NotWritten(_log, failure);
-        }
-    }
+    private async Task<JobStep> TrimAsync(string position, CancellationToken cancellationToken) => JobStep.MoreIf(
+        await _store.TrimAsync(
+            TracePacking.IdOf(_time.GetUtcNow() - _options.KeepFor), _options.EventsMax, cancellationToken));
 
     /// <param name="Closed">The number of closed blocks, which are released once they are written.</param>
     /// <param name="Grown">The open block, if it has grown since the last write.</param>

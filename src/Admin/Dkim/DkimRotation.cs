@@ -1,35 +1,33 @@
 using System.Security.Cryptography;
-using System.Threading.Channels;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
-using Microsoft.Extensions.Hosting;
 
 namespace MailCluster.Admin.Dkim;
 
-/// <summary>
-/// Rotates DKIM keys on schedule. Every node runs it, and the one that moves a domain's due time does that domain's
-/// work. While no domain has a schedule, it only waits for a change of the directory.
-/// </summary>
+/// <summary>Rotates DKIM keys on schedule, one domain at a time.</summary>
 internal sealed partial class DkimRotation(
-    ISqlEngine engine, IServiceProvider services, TimeProvider time, ILogger<DkimRotation> log) : BackgroundService
+    ISqlEngine engine, IServiceProvider services, TimeProvider time, ILogger<DkimRotation> log)
 {
     /// <summary>How often DNS is checked for a pending key. Work that failed is retried after this time too.</summary>
     private static readonly TimeSpan PendingInterval = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan IdleInterval = TimeSpan.FromDays(1);
-    private static readonly TimeSpan OutageInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>Separates domains, because a changed key makes all nodes reload their directory caches.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    private static readonly Caller Job = Caller.Job("DKIM rotation");
+    private static readonly Caller JobCaller = Caller.Job("DKIM rotation");
 
     private readonly DkimRotationStore _rotations = new(engine);
 
-    private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    public Job CreateJob() => new("dkim-rotation", JobScope.Cluster, Job.IdleInterval, RunBatchAsync)
+    {
+        FirstDelay = Pause, Trigger = JobTrigger.Settings, WakeDelay = Pause,
+        LogFailure = defect => Failed(log, defect),
+    };
 
     /// <summary>Handles the domain that has been due for longest, if there is one.</summary>
     /// <returns>How long nothing else is due, or null if no domain has a schedule.</returns>
@@ -46,56 +44,21 @@ internal sealed partial class DkimRotation(
             return next.Due - now;
         }
 
-        var claimed = next with { Due = now + PendingInterval };
-        if (await _rotations.TryPostponeAsync(next, claimed.Due, cancellationToken)
+        // The retry time is set first, so that a domain that fails does not block the others.
+        var retry = next with { Due = now + PendingInterval };
+        if (await _rotations.TryPostponeAsync(next, retry.Due, cancellationToken)
             && await RotateAsync(next.Domain, cancellationToken))
         {
-            _ = await _rotations.TryPostponeAsync(claimed, now + IdleInterval, cancellationToken);
+            _ = await _rotations.TryPostponeAsync(retry, now + IdleInterval, cancellationToken);
         }
 
         return TimeSpan.Zero;
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        engine.DirectoryChanged += Wake;
-        try
-        {
-            while (true)
-            {
-                await Task.Delay(Pause, time, stoppingToken);
-                _ = _changed.Reader.TryRead(out _);
-                using var due = new CancellationTokenSource(await TryStepAsync(stoppingToken), time);
-                await using var wake = due.Token.Register(() => Wake(""));
-                _ = await _changed.Reader.WaitToReadAsync(stoppingToken);
-            }
-        }
-        finally
-        {
-            engine.DirectoryChanged -= Wake;
-        }
-    }
-
-    private void Wake(string domain) => _ = domain.Length == 0 && _changed.Writer.TryWrite(true);
-
-    private async Task<TimeSpan> TryStepAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await StepAsync(cancellationToken) is not { } wait ? Timeout.InfiniteTimeSpan
-                : wait < IdleInterval ? wait : IdleInterval;
-        }
-        catch (StoreUnavailableException)
-        {
-            return OutageInterval;
-        }
-        catch (Exception defect) when (!cancellationToken.IsCancellationRequested)
-        {
-            // An exception that left this service would stop the node.
-            Failed(log, defect);
-            return OutageInterval;
-        }
-    }
+    private async Task<JobStep> RunBatchAsync(string position, CancellationToken cancellationToken) =>
+        await StepAsync(cancellationToken) is not { } wait ? JobStep.Done
+        : wait > TimeSpan.Zero ? JobStep.DoneFor(wait + Pause)
+        : JobStep.More(pause: Pause);
 
     /// <returns>False if the domain has to be looked at again soon.</returns>
     private async Task<bool> RotateAsync(string name, CancellationToken cancellationToken)
@@ -110,7 +73,7 @@ internal sealed partial class DkimRotation(
         try
         {
             var before = (await keyring.ViewAsync(domain, cancellationToken)).Keys;
-            await keyring.RotateAsync(Job, domain, cancellationToken);
+            await keyring.RotateAsync(JobCaller, domain, cancellationToken);
             var after = (await keyring.ViewAsync(domain, cancellationToken)).Keys;
             Report(before, after);
             return after.All(static key => key.State != DkimKeyState.Pending);

@@ -1,18 +1,16 @@
-using System.Threading.Channels;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
-using Microsoft.Extensions.Hosting;
 
 namespace MailCluster.Admin.Quarantine;
 
 /// <summary>
-/// Deletes expired mail from the quarantine, and expired junk from the queue. Several nodes may do so at once. While
-/// neither is in use, it waits for a change of the settings and does not poll.
+/// Deletes expired mail from the quarantine, and expired junk from the queue. While neither is in use, its jobs wait
+/// for a change of the settings.
 /// </summary>
 internal sealed class JunkExpiry(
-    QuarantineStore store, QuarantineRows rows, QuarantineSize size, HeldJunkOptions options, ISqlEngine engine,
-    PolicyMetrics metrics, TimeProvider time, ILogger<JunkExpiry> log) : BackgroundService
+    QuarantineStore store, QuarantineRows rows, QuarantineSize size, HeldJunkOptions options, PolicyMetrics metrics,
+    TimeProvider time, ILogger<JunkExpiry> log)
 {
     private const int BatchRows = 200;
 
@@ -20,101 +18,68 @@ internal sealed class JunkExpiry(
     private static readonly TimeSpan s_intervalMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_intervalMax = TimeSpan.FromMinutes(1);
 
-    private readonly Channel<bool> _changes =
-        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    public Job[] CreateJobs() =>
+    [
+        new("junk-expiry", JobScope.Cluster, Job.IdleInterval, (_, stop) => ExpireAsync(stop))
+        {
+            FirstDelay = s_afterStart, Trigger = JobTrigger.Settings, WakeDelay = s_intervalMin,
+        },
+        new("quarantine-size", JobScope.Node, Job.IdleInterval, (_, stop) => RecountAsync(stop))
+        {
+            Trigger = JobTrigger.Settings,
+        },
+    ];
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    private async Task<JobStep> ExpireAsync(CancellationToken cancellationToken) =>
+        await ExpireQuarantineAsync(cancellationToken) | await ExpireHeldAsync(cancellationToken)
+            ? JobStep.More()
+            : await RecountAsync(cancellationToken);
+
+    /// <summary>Reads the size of the quarantine, and returns how soon something may expire.</summary>
+    private async Task<JobStep> RecountAsync(CancellationToken cancellationToken)
     {
-        engine.DirectoryChanged += Changed;
-        try
-        {
-            var (pause, isCounted) = (s_afterStart, false);
-            while (true)
-            {
-                await Task.Delay(pause, time, stoppingToken);
-                try
-                {
-                    if (!isCounted)
-                    {
-                        await rows.RecountAsync(stoppingToken);
-                        isCounted = true;
-                    }
-
-                    pause = await RunOrWaitAsync(stoppingToken);
-                }
-                catch (StoreUnavailableException)
-                {
-                    // The store logs its outage.
-                    pause = s_intervalMax;
-                }
-            }
-        }
-        finally
-        {
-            engine.DirectoryChanged -= Changed;
-        }
-    }
-
-    private void Changed(string domain)
-    {
-        if (domain.Length == 0)
-        {
-            _changes.Writer.TryWrite(true);
-        }
-    }
-
-    /// <returns>The pause before the next run.</returns>
-    private async Task<TimeSpan> RunOrWaitAsync(CancellationToken cancellationToken)
-    {
-        var keepFor = await store.FindShortestKeepForAsync(cancellationToken);
-        var hasQuarantine = keepFor is not null || size.Rows > 0;
-        if (!hasQuarantine && options.Lifetime == TimeSpan.Zero)
-        {
-            await _changes.Reader.ReadAsync(cancellationToken);
-            return s_intervalMin;
-        }
-
-        if (hasQuarantine)
-        {
-            await ExpireQuarantineAsync(cancellationToken);
-        }
-
-        if (options.Lifetime > TimeSpan.Zero)
-        {
-            await ExpireHeldAsync(cancellationToken);
-        }
-
-        TimeSpan[] limits = [keepFor ?? s_intervalMax, options.Lifetime, s_intervalMax];
-        return limits.Where(static limit => limit >= s_intervalMin).Min();
-    }
-
-    private async Task ExpireQuarantineAsync(CancellationToken cancellationToken)
-    {
-        var now = time.GetUtcNow();
-        while (await store.ListExpiredAsync(now, BatchRows, cancellationToken) is { IsEmpty: false } expired
-            && await rows.ExpireAsync(expired, "expired in the quarantine"))
-        {
-            await store.DeleteAsync(expired, cancellationToken);
-            metrics.Quarantine("expired", expired.Length);
-            PolicyLog.JunkExpired(log, expired.Length, "quarantine");
-        }
-
-        if (size.Rows > 0)
-        {
-            await store.DeleteOrphansAsync(now, cancellationToken);
-        }
-
         await rows.RecountAsync(cancellationToken);
+        var keepFor = await store.FindShortestKeepForAsync(cancellationToken);
+        TimeSpan[] limits = [keepFor ?? s_intervalMax, options.Lifetime, s_intervalMax];
+        return keepFor is null && size.Rows == 0 && options.Lifetime == TimeSpan.Zero
+            ? JobStep.Done
+            : JobStep.DoneFor(limits.Where(static limit => limit >= s_intervalMin).Min());
     }
 
-    private async Task ExpireHeldAsync(CancellationToken cancellationToken)
+    /// <returns>True if there may be more.</returns>
+    private async Task<bool> ExpireQuarantineAsync(CancellationToken cancellationToken)
+    {
+        if (await store.CountAsync(cancellationToken) == 0)
+        {
+            return false;
+        }
+
+        var now = time.GetUtcNow();
+        if (await store.ListExpiredAsync(now, BatchRows, cancellationToken) is not { IsEmpty: false } expired
+            || !await rows.ExpireAsync(expired, "expired in the quarantine"))
+        {
+            return await store.DeleteOrphansAsync(now, cancellationToken) > 0;
+        }
+
+        await store.DeleteAsync(expired, cancellationToken);
+        metrics.Quarantine("expired", expired.Length);
+        PolicyLog.JunkExpired(log, expired.Length, "quarantine");
+        return true;
+    }
+
+    /// <returns>True if there may be more.</returns>
+    private async Task<bool> ExpireHeldAsync(CancellationToken cancellationToken)
     {
         var before = time.GetUtcNow() - options.Lifetime;
-        while (await store.ListHeldJunkAsync(before, BatchRows, cancellationToken) is { IsEmpty: false } expired
-            && await rows.ExpireAsync(expired, "held junk expired in the queue"))
+        if (options.Lifetime == TimeSpan.Zero
+            || await store.ListHeldJunkAsync(before, BatchRows, cancellationToken) is not { IsEmpty: false } expired
+            || !await rows.ExpireAsync(expired, "held junk expired in the queue"))
         {
-            metrics.HeldJunkExpired(expired.Length);
-            PolicyLog.JunkExpired(log, expired.Length, "queue");
+            return false;
         }
+
+        metrics.HeldJunkExpired(expired.Length);
+        PolicyLog.JunkExpired(log, expired.Length, "queue");
+        return true;
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
+using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Certificates;
 using MailCluster.Frontend.Observability;
 using MailCluster.Storage.Stores.Certificates;
@@ -24,7 +25,10 @@ internal sealed class AcmeMetrics
     private static readonly string[] Outcomes =
         ["placed", "issued", "rejected", "rate_limited", "unavailable", "failed"];
 
+    private static readonly TimeSpan PagePause = TimeSpan.FromSeconds(10);
+
     private readonly Counter<long> _orders;
+    private (CertificateId? After, Dictionary<string, long> Counts, List<Measurement<long>> Stuck)? _unfinished;
     private volatile Measurement<long>[] _names = [];
     private volatile Measurement<long>[] _stuck = [];
 
@@ -47,28 +51,33 @@ internal sealed class AcmeMetrics
     public void Count(OrderOutcome outcome) =>
         _orders.Add(1, new KeyValuePair<string, object?>("outcome", Outcomes[(int)outcome]));
 
-    /// <summary>Reads the state of all names, for the next scrapes.</summary>
-    public async Task CountNamesAsync(
+    /// <summary>Reads the state of one page of names. The metrics change after the last page.</summary>
+    public async Task<JobStep> CountNamesAsync(
         CertificateStore store, AcmeAccountStore accounts, TimeProvider time, CancellationToken cancellationToken)
     {
         var states = new CertificateStates(await accounts.FindAsync(cancellationToken), time.GetUtcNow());
-        var counts = CertificateStates.All.ToDictionary(static state => state, static _ => 0L);
-        List<Measurement<long>> stuck = [];
-        for (var page = await store.ListAsync(default, null, PageRows, cancellationToken); !page.IsEmpty;
-            page = await store.ListAsync(default, page[^1].Id, PageRows, cancellationToken))
+        var (after, counts, stuck) =
+            _unfinished ?? (null, CertificateStates.All.ToDictionary(static state => state, static _ => 0L), []);
+        var page = await store.ListAsync(default, after, PageRows, cancellationToken);
+        foreach (var name in page.SelectMany(states.Of))
         {
-            foreach (var name in page.SelectMany(states.Of))
+            counts[name.State]++;
+            if (CertificateStates.IsStuck(name.State) && stuck.Count < StuckSeriesMax)
             {
-                counts[name.State]++;
-                if (CertificateStates.IsStuck(name.State) && stuck.Count < StuckSeriesMax)
-                {
-                    stuck.Add(new(1, new("name", name.Name), new("state", name.State)));
-                }
+                stuck.Add(new(1, new("name", name.Name), new("state", name.State)));
             }
         }
 
+        if (page.Length == PageRows)
+        {
+            _unfinished = (page[^1].Id, counts, stuck);
+            return JobStep.More(page[^1].Id.Subject, PagePause);
+        }
+
+        _unfinished = null;
         _names = [.. counts.Select(static count => new Measurement<long>(
             count.Value, new KeyValuePair<string, object?>("state", count.Key)))];
         _stuck = [.. stuck];
+        return JobStep.Done;
     }
 }

@@ -3,10 +3,10 @@ using MailCluster.Storage.Stores.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 
-/// <summary>Claims the certificates that are due and runs their steps, several at a time. Every node has one.</summary>
+/// <summary>Claims the certificates that are due and runs their steps, several at a time.</summary>
 internal sealed class CertificateWorker(
     CertificateClaims claims, AcmeAccountStore accounts, CertificateSteps steps, AcmeMetrics metrics, TimeProvider time,
-    ILogger<CertificateWorker> log, TrialRestore? trial = null)
+    ILogger<CertificateWorker> log, TrialRestore? trial = null) : IAsyncDisposable
 {
     /// <summary>Another node resumes the work this long after the last sign of life.</summary>
     public static readonly TimeSpan ClaimDuration = TimeSpan.FromSeconds(15);
@@ -14,59 +14,35 @@ internal sealed class CertificateWorker(
     /// <summary>A domain with dead name servers occupies one place until its lookups time out.</summary>
     private const int StepsMax = 16;
 
-    /// <summary>Other nodes do not announce their steps, so this limits the wait for the work of a dead one.</summary>
-    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
-
     private static readonly TimeSpan IdleMin = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly Wakeup _wakeup = new(time);
+    private readonly List<Task> _steps = [];
     private int _running;
 
     /// <summary>Raised after each step.</summary>
     public event Action? Stepped;
 
-    public void Wake() => _wakeup.Set();
-
-    /// <summary>It ends only by cancellation, after its steps have ended.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    /// <summary>Starts the steps that are due, and returns the time until the next one.</summary>
+    public async Task<TimeSpan> StartDueAsync(CancellationToken stop)
     {
-        List<Task> running = [];
-        try
+        for (var free = StepsMax - Volatile.Read(ref _running); free > 0; free--)
         {
-            while (true)
+            var (row, next) = await ClaimAsync(stop);
+            if (row is null)
             {
-                var wait = RetryDelay;
-                _ = await BackgroundRefresh.TryAsync(
-                    "looking for certificates that are due", StartDueAsync, log, cancellationToken);
-                await _wakeup.WaitAsync(wait, cancellationToken);
-
-                async Task StartDueAsync(CancellationToken stop)
-                {
-                    var next = DateTimeOffset.MaxValue;
-                    while (Volatile.Read(ref _running) < StepsMax)
-                    {
-                        (var row, next) = await ClaimAsync(stop);
-                        if (row is null)
-                        {
-                            break;
-                        }
-
-                        _ = Interlocked.Increment(ref _running);
-                        _ = running.RemoveAll(static step => step.IsCompleted);
-                        running.Add(Task.Run(() => WorkAndWakeAsync(row, stop), CancellationToken.None));
-                    }
-
-                    wait = TimeSpan.FromTicks(
-                        Math.Clamp((next - time.GetUtcNow()).Ticks, IdleMin.Ticks, IdleMax.Ticks));
-                }
+                return TimeSpan.FromTicks(Math.Max((next - time.GetUtcNow()).Ticks, IdleMin.Ticks));
             }
+
+            _ = Interlocked.Increment(ref _running);
+            _ = _steps.RemoveAll(static step => step.IsCompleted);
+            _steps.Add(Task.Run(() => WorkAndWakeAsync(row, stop), CancellationToken.None));
         }
-        finally
-        {
-            await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+
+        return TimeSpan.MaxValue;
     }
+
+    /// <summary>Waits for the steps, which the job runner has cancelled.</summary>
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_steps);
 
     /// <summary>Claims the most urgent row. If there is none, returns when there will be one.</summary>
     public async Task<(CertificateRow? Row, DateTimeOffset Next)> ClaimAsync(CancellationToken cancellationToken)
@@ -137,10 +113,20 @@ internal sealed class CertificateWorker(
 
     private async Task WorkAndWakeAsync(CertificateRow row, CancellationToken cancellationToken)
     {
-        _ = await BackgroundRefresh.TryAsync(
-            "saving the state of a certificate", stop => WorkAsync(row, stop), log, cancellationToken);
+        try
+        {
+            await WorkAsync(row, cancellationToken);
+        }
+        catch (Exception e)
+        {
+            // The store logs its own outage. The step is repeated when its claim expires.
+            if (e is not StoreUnavailableException && !cancellationToken.IsCancellationRequested)
+            {
+                AcmeLog.JobFailed(log, "saving the state of a certificate", e);
+            }
+        }
+
         _ = Interlocked.Decrement(ref _running);
-        Wake();
         Stepped?.Invoke();
     }
 

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 
@@ -9,7 +10,7 @@ namespace MailCluster.Frontend.Observability;
 /// </summary>
 internal sealed class UnsentMailWatch(
     OutboundOptions options, IOutboundStore store, OutboundTells notifications, TimeProvider time,
-    ILogger<UnsentMailWatch> log) : IDisposable
+    ILogger<UnsentMailWatch> log)
 {
     /// <summary>Finds mail that was queued or removed on another node; local changes are noticed at once.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
@@ -19,67 +20,45 @@ internal sealed class UnsentMailWatch(
     private const string Text =
         "outbound delivery is off and mail is waiting for it: set Outbound.Enabled to true and restart the node";
 
-    private ITimer? _timer;
     private DateTimeOffset? _loggedAt;
-    private int _requests;
     private volatile bool _isWaiting;
 
     /// <summary>Null when delivery is on or no mail is waiting.</summary>
     public string? Warning => _isWaiting ? Text : null;
 
-    public void Start()
+    public Job[] CreateJobs()
     {
         if (options.IsOn)
         {
-            return;
+            return [];
         }
 
         // Nothing else subscribes to these while delivery is off.
-        notifications.Here = (_, _) => CheckIf(!_isWaiting);
-        notifications.RetriedHere = _ => CheckIf(!_isWaiting);
-        notifications.WithdrawnHere = _ => CheckIf(_isWaiting);
-        _timer = time.CreateTimer(_ => CheckIf(true), null, TimeSpan.Zero, CheckInterval);
-    }
+        var job = new Job("unsent-mail-check", JobScope.Node, CheckInterval, CheckAsync);
+        notifications.Here = (_, _) => WakeIf(!_isWaiting);
+        notifications.RetriedHere = _ => WakeIf(!_isWaiting);
+        notifications.WithdrawnHere = _ => WakeIf(_isWaiting);
+        return [job];
 
-    public void Dispose() => _timer?.Dispose();
-
-    private void CheckIf(bool mayHaveChanged)
-    {
-        if (mayHaveChanged && Interlocked.Increment(ref _requests) == 1)
+        void WakeIf(bool mayHaveChanged)
         {
-            _ = CheckUntilCurrentAsync();
+            if (mayHaveChanged)
+            {
+                job.Wake();
+            }
         }
     }
 
-    /// <summary>Runs one query at a time. Requests that arrive during a query share the next one.</summary>
-    private async Task CheckUntilCurrentAsync()
+    private async Task<JobStep> CheckAsync(string position, CancellationToken cancellationToken)
     {
-        int requests;
-        do
-        {
-            requests = Volatile.Read(ref _requests);
-            await CheckAsync();
-        }
-        while (Interlocked.Add(ref _requests, -requests) > 0);
-    }
-
-    private async Task CheckAsync()
-    {
-        try
-        {
-            _isWaiting = !(await store.ListQueuesAsync(null, 1, CancellationToken.None)).IsEmpty;
-        }
-        catch (Exception e) when (e is StoreUnavailableException or ObjectDisposedException)
-        {
-            // The store reports its own failures. The last result stays until the next check.
-            return;
-        }
-
+        _isWaiting = !(await store.ListQueuesAsync(null, 1, cancellationToken)).IsEmpty;
         var now = time.GetUtcNow();
         if (_isWaiting && (_loggedAt is null || now - _loggedAt >= LogInterval))
         {
             _loggedAt = now;
             ObservabilityLog.OutboundIsOff(log);
         }
+
+        return JobStep.Done;
     }
 }

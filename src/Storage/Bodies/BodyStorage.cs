@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Microsoft.Extensions.Logging;
@@ -18,12 +19,17 @@ internal sealed class BodyStorage : IDisposable
     /// <summary>How often an unusable object store is checked, and waiting bodies are looked for.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
+    /// <summary>How often the queue is read for bodies that other nodes could not store.</summary>
+    private static readonly TimeSpan MoveInterval = TimeSpan.FromSeconds(10);
+
     private readonly ObjectMetrics _metrics;
     private readonly ObjectCache _files;
     private readonly FrameWriter _writer;
     private readonly StagedSealer _sealer;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
+    private long _checked;
+    private bool _isAdvised;
 
     /// <param name="objects">Replaces the object store that the settings describe.</param>
     /// <exception cref="StoreOpenException">The credentials of the object store cannot be read.</exception>
@@ -96,47 +102,26 @@ internal sealed class BodyStorage : IDisposable
         }
     }
 
-    /// <summary>Checks the object store, moves waiting bodies and deletes expired objects, until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public IEnumerable<Job> CreateJobs()
     {
-        using var timer = new PeriodicTimer(RetryInterval, _time);
-        var (last, isBusy, isAdvised) = (0L, true, false);
-        while (await timer.WaitForNextTickAsync(cancellationToken).ConfigureAwait(false))
+        var move = Writing("body-move", MoveInterval, MoveBatchAsync);
+        yield return move;
+        yield return new("body-store-check", JobScope.Node, RetryInterval, (_, stop) => WatchAsync(move, stop))
         {
-            var isDue = last == 0 || _time.GetElapsedTime(last) >= BucketOwnership.RenewalInterval;
-            if (!(Unmoved.TakeNews() || isDue || isBusy || Bucket?.State.Problem is not null))
-            {
-                continue;
-            }
-
-            try
-            {
-                if (isDue || Bucket?.State.Problem is not null)
-                {
-                    last = _time.GetTimestamp();
-                    await CheckAsync(cancellationToken).ConfigureAwait(false);
-                }
-
-                if (!isAdvised && Bucket?.State.IsWritable == true)
-                {
-                    isAdvised = true;
-                    if (await Bucket.Objects.AdviseAsync(cancellationToken).ConfigureAwait(false) is { } advice)
-                    {
-                        BodyLog.Advised(_log, Bucket.Options.Location, advice);
-                    }
-                }
-
-                isBusy = await MaintainAsync(cancellationToken).ConfigureAwait(false);
-            }
-            catch (Exception failure) when (failure is StoreUnavailableException or ObjectStoreException)
-            {
-                isBusy = false;
-                if (isDue)
-                {
-                    BodyLog.MaintenanceFailed(_log, failure.Message);
-                }
-            }
+            FirstDelay = RetryInterval, LogFailure = Log,
+        };
+        if (Bucket is not null)
+        {
+            yield return Writing("object-deletion", BucketOwnership.RenewalInterval, DeleteBatchAsync);
         }
+
+        Job Writing(string name, TimeSpan interval, JobBatch batch) => new(name, JobScope.Cluster, interval, batch)
+        {
+            FirstDelay = RetryInterval, HasOutsideEffects = Bucket is not null,
+            IsPaused = Bucket is { Options.ReadOnly: true }, LogFailure = Log,
+        };
+
+        void Log(Exception failure) => BodyLog.MaintenanceFailed(_log, failure.Message);
     }
 
     /// <summary>Finds out whether the object store works and belongs to this database.</summary>
@@ -155,44 +140,6 @@ internal sealed class BodyStorage : IDisposable
         }
     }
 
-    /// <summary>Moves and deletes what is due, for a limited time. Returns true if work is left.</summary>
-    public async Task<bool> MaintainAsync(CancellationToken cancellationToken)
-    {
-        var (since, moved, deleted) = (_time.GetTimestamp(), 0, 0);
-        while (IsInTime() && (_writer.WantsObjects ? _writer.CanPut : Settings.SealsAll && Bucket is null)
-            && await Unmoved.ClaimAsync(cancellationToken).ConfigureAwait(false) is [_, ..] due)
-        {
-            foreach (var body in due)
-            {
-                moved += await TryMoveAsync(body, cancellationToken).ConfigureAwait(false) ? 1 : 0;
-            }
-        }
-
-        if (moved > 0)
-        {
-            BodyLog.Moved(_log, moved);
-        }
-
-        _metrics.Unmoved = await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false);
-        while (IsInTime() && _writer.CanPut
-            && await Bucket!.Collector.DeleteAsync(cancellationToken).ConfigureAwait(false) is > 0 and var count)
-        {
-            deleted += count;
-        }
-
-        if (deleted > 0)
-        {
-            BodyLog.Deleted(_log, deleted);
-        }
-
-        _metrics.AwaitingDeletion = Bucket is null ? null
-            : await Bodies.Rows.Engine.ReadAsync(LooseObjects.CountReleasedAsync, cancellationToken)
-                .ConfigureAwait(false);
-        return !IsInTime() || (_metrics.Unmoved > 0 && _writer.CanPut);
-
-        bool IsInTime() => _time.GetElapsedTime(since) < BucketOwnership.RenewalInterval / 2;
-    }
-
     public void Dispose()
     {
         _sealer.Dispose();
@@ -208,6 +155,82 @@ internal sealed class BodyStorage : IDisposable
         catch (ObjectStoreException failure)
         {
             throw new StoreOpenException(failure.Message, failure);
+        }
+    }
+
+    /// <summary>Checks the object store and updates the metrics: once a minute, or often during a problem.</summary>
+    private async Task<JobStep> WatchAsync(Job move, CancellationToken cancellationToken)
+    {
+        var isDue = _checked == 0 || _time.GetElapsedTime(_checked) >= BucketOwnership.RenewalInterval
+            || Bucket?.State.Problem is not null;
+        if (isDue)
+        {
+            _checked = _time.GetTimestamp();
+            Bodies.DiscardAbandonedFiles();
+            await CheckAsync(cancellationToken).ConfigureAwait(false);
+            _metrics.AwaitingDeletion = Bucket is null ? null
+                : await Bodies.Rows.Engine.ReadAsync(LooseObjects.CountReleasedAsync, cancellationToken)
+                    .ConfigureAwait(false);
+        }
+
+        if (Unmoved.TakeNews() || isDue || _metrics.Unmoved > 0)
+        {
+            _metrics.Unmoved = await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false);
+            if (_metrics.Unmoved > 0 && (Bucket is null || _writer.CanPut))
+            {
+                move.Wake();
+            }
+        }
+
+        if (!_isAdvised && Bucket?.State.IsWritable == true)
+        {
+            _isAdvised = true;
+            if (await Bucket.Objects.AdviseAsync(cancellationToken).ConfigureAwait(false) is { } advice)
+            {
+                BodyLog.Advised(_log, Bucket.Options.Location, advice);
+            }
+        }
+
+        return JobStep.Done;
+    }
+
+    private async Task<JobStep> MoveBatchAsync(string position, CancellationToken cancellationToken)
+    {
+        RequireWritableBucket();
+        var (due, moved) = (await Unmoved.TakeDueAsync(cancellationToken).ConfigureAwait(false), 0);
+        foreach (var body in due)
+        {
+            moved += await TryMoveAsync(body, cancellationToken).ConfigureAwait(false) ? 1 : 0;
+        }
+
+        if (moved > 0)
+        {
+            BodyLog.Moved(_log, moved);
+        }
+
+        return JobStep.MoreIf(!due.IsEmpty);
+    }
+
+    private async Task<JobStep> DeleteBatchAsync(string position, CancellationToken cancellationToken)
+    {
+        // The collector checks the owner itself. It also runs after a failed write, because the bucket may be full.
+        var deleted = await Bucket!.Collector.DeleteAsync(cancellationToken).ConfigureAwait(false);
+        if (deleted > 0)
+        {
+            BodyLog.Deleted(_log, deleted);
+            return JobStep.More();
+        }
+
+        RequireWritableBucket();
+        return JobStep.Done;
+    }
+
+    /// <summary>A failure frees the job for a node that can reach the bucket.</summary>
+    private void RequireWritableBucket()
+    {
+        if (Bucket is not null && !_writer.CanPut)
+        {
+            throw new StoreUnavailableException("The object store is not writable. Run \"mailcluster store status\".");
         }
     }
 

@@ -23,6 +23,9 @@ internal sealed class SealedBodyStore(
 
     public bool IsInUse => _reader is not null;
 
+    /// <summary>In a cluster, other nodes may have sealed bodies that this one has never read.</summary>
+    public bool MayHaveObjects => IsInUse || !rows.IsSqlite;
+
     public ILocalStaging? Staging => _staging;
 
     public BodyRows Rows => rows;
@@ -90,17 +93,16 @@ internal sealed class SealedBodyStore(
         }
     }
 
-    /// <summary>Gives up abandoned writes, and deletes the frames that no body needs. The sweeper calls it.</summary>
-    public async Task SweepAsync(CancellationToken cancellationToken)
-    {
-        _staging?.DiscardAbandoned();
-        while (IsInUse && await rows.Engine.WriteAsync(
+    /// <summary>Deletes this node's temporary files of messages that were never completed.</summary>
+    public void DiscardAbandonedFiles() => _staging?.DiscardAbandoned();
+
+    /// <summary>Gives up some abandoned writes, and deletes some frames that no body needs.</summary>
+    /// <returns>True if there may be more.</returns>
+    public async Task<bool> SweepAsync(CancellationToken cancellationToken) =>
+        MayHaveObjects && await rows.Engine.WriteAsync(
             async session => await LooseObjects.ReleaseAbandonedAsync(session, time.GetUtcNow()).ConfigureAwait(false)
                 | await LooseObjects.DeleteFramesAsync(session).ConfigureAwait(false),
-            cancellationToken).ConfigureAwait(false))
-        {
-        }
-    }
+            cancellationToken).ConfigureAwait(false);
 
     private BodyRowReader StartReader() =>
         Interlocked.CompareExchange(ref _reader, new(rows, new(rows, new(secrets)), time, log), null) ?? _reader!;

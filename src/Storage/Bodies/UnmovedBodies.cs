@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Storage.Bodies;
 
-/// <summary>The queue of bodies that could not be stored in their configured form. All nodes work on it.</summary>
+/// <summary>The queue of bodies that could not be stored in their configured form.</summary>
 internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)
 {
     private const long Batch = 16;
 
-    /// <summary>Other nodes skip a claimed body for this long, and a failed move is retried after it.</summary>
-    private static readonly TimeSpan ClaimFor = TimeSpan.FromSeconds(20);
+    /// <summary>A failed move is retried after this time.</summary>
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(20);
 
     /// <summary>A body is queued before its commit. After this time, no commit can follow.</summary>
     private static readonly TimeSpan CommitWithin = TimeSpan.FromHours(1);
@@ -29,12 +29,12 @@ internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)
         _hasNew = true;
     }
 
-    /// <summary>Returns the next bodies that are due.</summary>
-    public Task<ImmutableArray<long>> ClaimAsync(CancellationToken cancellationToken) => engine.WriteAsync(
+    /// <summary>Returns the next bodies that are due, and sets the time of their retry.</summary>
+    public Task<ImmutableArray<long>> TakeDueAsync(CancellationToken cancellationToken) => engine.WriteAsync(
         session => session.NumbersAsync(
             "UPDATE unmoved_body SET due = $2 WHERE due <= $1 AND body IN "
             + "(SELECT body FROM unmoved_body WHERE due <= $1 ORDER BY due LIMIT $3) RETURNING body",
-            Now, Now + (long)ClaimFor.TotalMilliseconds, Batch),
+            Now, Now + (long)RetryAfter.TotalMilliseconds, Batch),
         cancellationToken);
 
     /// <param name="exists">If false, the entry stays for as long as the body may still be committed.</param>

@@ -1,12 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.History;
 using MailCluster.Storage.Postgres.FullText;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Sweeps;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -31,9 +33,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     private NodePeer _node;
     private ReadPool? _pool;
     private ChangeFeed _feed = null!;
-    private PostgresSweeper? _sweeper;
+    private JobRunner? _jobs;
     private PositionKeeper? _keeper;
-    private long _counted;
     private long _retiredPosition;
 
     private PostgresMailStore(
@@ -100,7 +101,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public long ReusableOctets => 0;
 
-    internal PostgresSweeper Sweeper => _sweeper!;
+    internal StoreSweeper Sweeper { get; private set; } = null!;
+
+    internal IJobStore JobStore => new PostgresJobStore(Engine, () => _node);
 
     /// <summary>
     /// The application_name of the connections of one node incarnation. A node that takes over terminates them first.
@@ -145,9 +148,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     /// <summary>Commits the complete write batches if the database accepts them, and fails the rest.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_sweeper is not null)
+        if (_jobs is not null)
         {
-            await _sweeper.DisposeAsync().ConfigureAwait(false);
+            await _jobs.DisposeAsync().ConfigureAwait(false);
         }
 
         _queue.Close();
@@ -295,11 +298,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
-        _sweeper = new PostgresSweeper(
-            pool, options, _time, log, _metrics, new TextIndexSweeper(engine, _time), removed)
-        {
-            Bodies = sealedBodies,
-        };
+        await CountSpoolAsync("", cancellationToken).ConfigureAwait(false);
+        CreateJobs(sealedBodies, removed, log);
         foreach (var writer in _writers)
         {
             writer.Start();
@@ -329,17 +329,22 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             connection, "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2",
             cancellationToken, node.Id.Value, _options.CommitConnections).ConfigureAwait(false);
 
-    private async Task BeatAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
-    {
-        if (_counted != 0 && _time.GetElapsedTime(_counted) < CountInterval)
-        {
-            _ = await Sql.ScalarAsync<int>(connection, "SELECT 1", cancellationToken).ConfigureAwait(false);
-            return;
-        }
+    private static async Task BeatAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
+        await Sql.ScalarAsync<int>(connection, "SELECT 1", cancellationToken).ConfigureAwait(false);
 
+    private void CreateJobs(SealedBodyStore bodies, RemovedStore removed, ILogger log)
+    {
+        Sweeper = new(bodies, removed, _options.Sweeps, _metrics, _time, log);
+        Sweeper.Add("text-index", new TextIndexSweeper(Engine, _time).SweepBatchAsync);
+        Sweeper.Add("counter-merge", stop => CounterMerge.RunBatchAsync(Engine, stop));
+        Sweeper.Add(new("queue-length", JobScope.Node, CountInterval, CountSpoolAsync) { FirstDelay = CountInterval });
+        _jobs = _options.RunsOwnJobs ? new JobRunner(_time, log, JobStore).Start(Sweeper.Jobs) : null;
+    }
+
+    private async Task<JobStep> CountSpoolAsync(string position, CancellationToken cancellationToken)
+    {
         var mark = _spool.Mark();
-        var count = await Sql.ScalarAsync<long>(connection, Counters.Spool, cancellationToken).ConfigureAwait(false);
-        _spool.Counted(count, mark);
-        _counted = _time.GetTimestamp();
+        _spool.Counted(await Engine.ReadCounterAsync(Counters.Spool, cancellationToken).ConfigureAwait(false), mark);
+        return JobStep.Done;
     }
 }

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Sweeps;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -53,6 +54,12 @@ public sealed record PostgresStoreOptions
     public RemovedKeeping Removed { get; init; } = new();
 
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>A node turns this off, because it runs the store's jobs together with its others.</summary>
+    internal bool RunsOwnJobs { get; init; } = true;
+
+    internal SweepOptions Sweeps =>
+        new(SweepInterval, Removed.MessagesFor, UnreferencedFor, StagedFor, ImportMarksFor);
 
     /// <summary>
     /// Tombstones (records of expunged UIDs) kept per mailbox. At twice this number, the older half is deleted.

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Storage;
+using MailCluster.Actors.Jobs;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Secrets;
@@ -9,7 +9,7 @@ namespace MailCluster.Storage.Secrets;
 /// </summary>
 /// <param name="clusterNode">This node's name in the cluster, or null for a single node.</param>
 internal sealed partial class StoreEncryption(
-    ISqlEngine engine, SecretProtector protector, string? clusterNode, TimeProvider time, ILogger log) : IDisposable
+    ISqlEngine engine, SecretProtector protector, string? clusterNode, TimeProvider time, ILogger log)
 {
     private const string IfLost =
         "If the key is lost, \"mailcluster master-key discard\" deletes the encrypted secrets so that mail runs "
@@ -19,7 +19,6 @@ internal sealed partial class StoreEncryption(
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
 
     private readonly DataKeyStore _store = new(engine, time);
-    private readonly SemaphoreSlim _changed = new(0);
     private DataKey? _key;
     private bool _isDone;
     private volatile string? _waitingFor;
@@ -93,72 +92,29 @@ internal sealed partial class StoreEncryption(
     }
 
     /// <summary>
-    /// Waits until all nodes have the key, encrypts whatever is still plain, and returns. This also completes the work
-    /// of a node that crashed halfway. A node without the key waits for another one to turn encryption on.
+    /// The job waits until all nodes have the key, and encrypts whatever is still plain. This also completes the work
+    /// of a node that crashed halfway.
     /// </summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    public Job CreateJob() =>
+        new("secret-encryption", JobScope.Node, Job.IdleInterval, StepAsync) { Trigger = JobTrigger.Settings };
+
+    private async Task<JobStep> StepAsync(string position, CancellationToken cancellationToken)
     {
-        engine.DirectoryChanged += Wake;
-        try
+        if (_key is not null && !_isDone)
         {
-            if (_key is null)
-            {
-                await WatchAsync(cancellationToken).ConfigureAwait(false);
-            }
-
-            while (_key is not null && !_isDone)
-            {
-                try
-                {
-                    await TryEncryptAsync(_key, cancellationToken).ConfigureAwait(false);
-                }
-                catch (StoreUnavailableException)
-                {
-                    // The store logs its own failures. The next round tries again.
-                }
-
-                _ = _isDone || await _changed.WaitAsync(CheckInterval, cancellationToken).ConfigureAwait(false);
-            }
+            await TryEncryptAsync(_key, cancellationToken).ConfigureAwait(false);
+            return JobStep.DoneFor(CheckInterval);
         }
-        finally
+
+        // Encryption does not wait for a node that is paused or cut off. Such a node must find out when it returns, or
+        // it would store new secrets unencrypted. A reconnection wakes this job.
+        if (_key is null && protector.Problem is null
+            && (await _store.ReadAsync(cancellationToken).ConfigureAwait(false)).IsActive)
         {
-            engine.DirectoryChanged -= Wake;
+            protector.MissKey();
         }
-    }
 
-    public void Dispose() => _changed.Dispose();
-
-    private void Wake(string domain)
-    {
-        if (domain.Length == 0 && _changed.CurrentCount == 0)
-        {
-            _ = _changed.Release();
-        }
-    }
-
-    /// <summary>
-    /// Encryption does not wait for a node that is paused or cut off. Such a node must find out when it returns, or it
-    /// would store new secrets unencrypted. It reads the store only after a notice, which a reconnection also raises.
-    /// </summary>
-    private async Task WatchAsync(CancellationToken cancellationToken)
-    {
-        for (var wait = Timeout.InfiniteTimeSpan; protector.Problem is null;)
-        {
-            _ = await _changed.WaitAsync(wait, cancellationToken).ConfigureAwait(false);
-            try
-            {
-                if ((await _store.ReadAsync(cancellationToken).ConfigureAwait(false)).IsActive)
-                {
-                    protector.MissKey();
-                }
-
-                wait = Timeout.InfiniteTimeSpan;
-            }
-            catch (StoreUnavailableException)
-            {
-                wait = CheckInterval;
-            }
-        }
+        return JobStep.Done;
     }
 
     private async Task TryEncryptAsync(DataKey key, CancellationToken cancellationToken)

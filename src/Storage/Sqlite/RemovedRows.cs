@@ -1,27 +1,10 @@
 namespace MailCluster.Storage.Sqlite;
 
-/// <summary>Permanently deletes removed messages that have expired or exceed their mailbox's allowance.</summary>
+/// <summary>Permanently deletes removed messages that exceed their mailbox's allowance.</summary>
 internal static class RemovedRows
 {
-    private const int MessagesPerBatch = 256;
-
     /// <summary>The most messages that one trim deletes. The next removal continues the work.</summary>
     private const int TrimmedMax = 1000;
-
-    /// <summary>Deletes one batch of expired messages. Returns true if there may be more.</summary>
-    public static bool DropDueMessages(Database database, long before)
-    {
-        var rows = database.Get("SELECT mailbox, number FROM message WHERE removed <= ? ORDER BY removed LIMIT ?");
-        rows.Bind(1, before);
-        rows.Bind(2, MessagesPerBatch);
-        var due = Read(rows);
-        foreach (var (mailbox, number) in due)
-        {
-            Drop(database, mailbox, number);
-        }
-
-        return due.Count == MessagesPerBatch;
-    }
 
     /// <summary>
     /// Adds newly removed bytes to the mailbox's total. If the total exceeds the limit, it is recounted, since some

@@ -1,8 +1,10 @@
 using System.Diagnostics.Metrics;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.History;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Sweeps;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using SQLitePCL;
@@ -22,7 +24,7 @@ public sealed class SqliteMailStore : IMailStore
     private readonly Writer _writer;
     private readonly Readers _readers;
     private readonly Checkpointer _checkpointer;
-    private readonly Sweeper _sweeper;
+    private readonly JobRunner _jobs;
     private readonly FreeList _freeList;
     private readonly PositionKeeper _keeper;
     private int _disposed;
@@ -60,7 +62,9 @@ public sealed class SqliteMailStore : IMailStore
         _writer = new Writer(database, context);
         _writer.Start();
         _checkpointer = new Checkpointer(StoreFile.Open(directory.DatabasePath, options, 64), _writer, context);
-        _sweeper = new Sweeper(context, new TextIndexPurge(engine), removed) { Bodies = bodies };
+        Sweeper = new(bodies, removed, options.Sweeps, _metrics, time, log);
+        Sweeper.Add("text-index", stop => engine.WriteAsync(SqliteTextIndex.MergeAsync, stop));
+        Sweeper.Add("vacuum", new IncrementalVacuum(_lane, _freeList).RunBatchAsync);
         _keeper = new PositionKeeper(
             memory.File, new StorePosition(memory.History, SqliteHistory.Node, 0, 0, default), () => _writer.Position,
             time);
@@ -86,6 +90,7 @@ public sealed class SqliteMailStore : IMailStore
         _metrics.ObserveLane(() => _lane.Octets);
         _metrics.ObserveWal(() => _wal.Octets);
         _metrics.ObserveFreeList(() => _freeList.Octets);
+        _jobs = new JobRunner(time, log, JobStore).Start(options.RunsOwnJobs ? Sweeper.Jobs : []);
     }
 
     public ICommitter Committer => _lane;
@@ -131,7 +136,9 @@ public sealed class SqliteMailStore : IMailStore
 
     public long ReusableOctets => _freeList.Octets;
 
-    internal Sweeper Sweeper => _sweeper;
+    internal StoreSweeper Sweeper { get; }
+
+    internal IJobStore JobStore => new SqliteJobStore(Engine);
 
     /// <exception cref="StoreOpenException">
     /// The store cannot be opened, and nothing was left half written. The message is for the administrator.
@@ -181,7 +188,7 @@ public sealed class SqliteMailStore : IMailStore
             return;
         }
 
-        await _sweeper.DisposeAsync().ConfigureAwait(false);
+        await _jobs.DisposeAsync().ConfigureAwait(false);
         _lane.Close();
         _writer.Join();
         await _keeper.DisposeAsync().ConfigureAwait(false);

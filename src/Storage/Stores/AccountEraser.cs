@@ -39,14 +39,20 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
             KeepLatest);
     }
 
-    /// <summary>Erases all accounts that were removed at or before the given time.</summary>
-    public async Task EraseDueAsync(long before, CancellationToken cancellationToken)
+    /// <summary>Erases some rows of an account that was removed at or before the given time.</summary>
+    /// <returns>False if there is no such account.</returns>
+    public async Task<bool> EraseDueBatchAsync(long before, CancellationToken cancellationToken)
     {
-        while (await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
-            .ConfigureAwait(false) is { } account)
+        if (await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
+            .ConfigureAwait(false) is not { } account)
         {
-            await EraseAsync(account, before, cancellationToken).ConfigureAwait(false);
+            return false;
         }
+
+        _ = await engine.ChangeAsync(
+            session => EraseBatchAsync(session, account, before), static _ => default, cancellationToken)
+            .ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Erases accounts that are marked as <see cref="Erasing"/>.</summary>
@@ -54,14 +60,14 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
     {
         foreach (var account in accounts)
         {
-            await EraseAsync(account, Erasing, cancellationToken).ConfigureAwait(false);
+            await EraseAsync(account, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private async Task EraseAsync(long account, long before, CancellationToken cancellationToken)
+    private async Task EraseAsync(long account, CancellationToken cancellationToken)
     {
         while (await engine.ChangeAsync(
-            session => EraseBatchAsync(session, account, before), static _ => default, cancellationToken)
+            session => EraseBatchAsync(session, account, Erasing), static _ => default, cancellationToken)
             .ConfigureAwait(false))
         {
         }

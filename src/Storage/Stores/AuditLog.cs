@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -24,6 +26,10 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
     private const int SearchedMax = 50_000;
 
     private const int TrimRows = 500;
+
+    private const string ListSizes =
+        "SELECT scope, CAST(sum(total) AS bigint) FROM counter WHERE name = 'audit_of_tenant' AND scope >= $1 "
+        + "GROUP BY scope ORDER BY scope LIMIT $2";
 
     /// <summary>
     /// Commits the entries now. Use it before work that has no transaction of its own to join, such as an export.
@@ -73,17 +79,35 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
     /// Deletes old entries, and the oldest of each tenant that has too many, in short transactions. The entries of
     /// mailbox users (role 1) are counted separately, so that a user cannot displace those of administrators.
     /// </summary>
-    public async Task TrimAsync(TimeSpan keepFor, int perTenantMax, CancellationToken cancellationToken)
+    /// <param name="position">The first tenant to check. It is empty while old entries are deleted.</param>
+    public async Task<JobStep> TrimBatchAsync(
+        TimeSpan keepFor, int perTenantMax, string position, CancellationToken cancellationToken)
     {
-        await DeleteAsync("at < $2", (time.GetUtcNow() - keepFor).ToUnixTimeMilliseconds()).ConfigureAwait(false);
-        foreach (var tenant in await engine.ReadAsync(
-            session => session.NumbersAsync(
-                "SELECT tenant FROM audit GROUP BY tenant HAVING count(*) > $1", perTenantMax),
-            cancellationToken).ConfigureAwait(false))
+        if (!long.TryParse(position, CultureInfo.InvariantCulture, out var first)
+            && await DeleteAsync("at < $2 ORDER BY at", (time.GetUtcNow() - keepFor).ToUnixTimeMilliseconds())
+                .ConfigureAwait(false))
         {
-            await TrimRolesAsync(tenant, "role = 1").ConfigureAwait(false);
-            await TrimRolesAsync(tenant, "role <> 1").ConfigureAwait(false);
+            return JobStep.More();
         }
+
+        var sizes = await engine.ReadAsync(
+            session => session.ListAsync(
+                ListSizes, static row => (Tenant: row.Number(0), Entries: row.Number(1)), first, TrimRows),
+            cancellationToken).ConfigureAwait(false);
+        foreach (var (tenant, entries) in sizes)
+        {
+            if (entries > perTenantMax)
+            {
+                await TrimRolesAsync(tenant, "role = 1").ConfigureAwait(false);
+                await TrimRolesAsync(tenant, "role <> 1").ConfigureAwait(false);
+                return After(tenant);
+            }
+        }
+
+        return sizes.Length == TrimRows ? After(sizes[^1].Tenant) : JobStep.Done;
+
+        static JobStep After(long tenant) =>
+            JobStep.More((tenant + 1).ToString(CultureInfo.InvariantCulture), TimeSpan.FromSeconds(5));
 
         async Task TrimRolesAsync(long tenant, string roles)
         {
@@ -92,20 +116,19 @@ internal sealed class AuditLog(ISqlEngine engine, TimeProvider time)
                     $"SELECT id FROM audit WHERE tenant = $1 AND {roles} ORDER BY id DESC LIMIT 1 OFFSET $2", tenant,
                     perTenantMax),
                 cancellationToken).ConfigureAwait(false);
-            await DeleteAsync($"tenant = $2 AND {roles} AND id <= $3", tenant, last ?? 0).ConfigureAwait(false);
+            while (await DeleteAsync($"tenant = $2 AND {roles} AND id <= $3", tenant, last ?? 0).ConfigureAwait(false))
+            {
+            }
         }
 
-        async Task DeleteAsync(string condition, params object[] values)
+        async Task<bool> DeleteAsync(string condition, params object[] values)
         {
             var due = $"SELECT id FROM audit WHERE {condition} LIMIT $1";
-            while (await engine.ReadAsync(
-                session => session.NumbersAsync(due, [TrimRows, .. values]), cancellationToken)
-                .ConfigureAwait(false) is { IsEmpty: false } ids)
-            {
-                _ = await engine.WriteAsync(
-                    session => session.RunAsync("DELETE FROM audit WHERE id = ANY ($1)", ids.ToArray()),
-                    cancellationToken).ConfigureAwait(false);
-            }
+            var ids = await engine.ReadAsync(
+                session => session.NumbersAsync(due, [TrimRows, .. values]), cancellationToken).ConfigureAwait(false);
+            return !ids.IsEmpty && await engine.WriteAsync(
+                session => session.RunAsync("DELETE FROM audit WHERE id = ANY ($1)", ids.ToArray()), cancellationToken)
+                .ConfigureAwait(false) > 0;
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class DkimRotationStore(ISqlEngine engine)
             DomainSettingStore.DkimRotationDays),
         cancellationToken);
 
-    /// <summary>Moves the due time, unless it has changed since it was read. So only one node succeeds.</summary>
+    /// <summary>Moves the due time, unless it has changed since it was read.</summary>
     public async Task<bool> TryPostponeAsync(
         DueRotation rotation, DateTimeOffset until, CancellationToken cancellationToken) =>
         await engine.WriteAsync(

@@ -46,18 +46,11 @@ internal sealed class GreylistStore(ISqlEngine engine)
             },
             cancellationToken);
 
-    /// <summary>Deletes the expired entries, in short transactions.</summary>
-    public async Task TrimAsync(DateTimeOffset now, CancellationToken cancellationToken)
-    {
-        int deleted;
-        do
-        {
-            deleted = await engine.WriteAsync(
-                session => session.RunAsync(Trim, now.ToUnixTimeMilliseconds(), (long)BatchRows), cancellationToken)
-                .ConfigureAwait(false);
-        }
-        while (deleted == BatchRows);
-    }
+    /// <summary>Deletes one batch of expired entries. Returns true if there may be more.</summary>
+    public async Task<bool> TrimAsync(DateTimeOffset now, CancellationToken cancellationToken) =>
+        await engine.WriteAsync(
+            session => session.RunAsync(Trim, now.ToUnixTimeMilliseconds(), (long)BatchRows), cancellationToken)
+            .ConfigureAwait(false) == BatchRows;
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>
         engine.ReadCounterAsync(Counters.Greylist, cancellationToken);

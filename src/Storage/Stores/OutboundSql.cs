@@ -105,17 +105,18 @@ internal static class OutboundSql
         + "CAST(coalesce(sum(recipients), 0) AS bigint) FROM sent_recipients "
         + "WHERE account = $1 AND hour BETWEEN $2 - 23 AND $2";
 
-    /// <summary>Deletes at most $2 counts from before hour $1. The engine appends its locking clause and ")".</summary>
+    /// <summary>Deletes at most $2 counts from before hour $1.</summary>
     public const string ForgetSent =
         "DELETE FROM sent_recipients WHERE (account, hour) IN "
-        + "(SELECT account, hour FROM sent_recipients WHERE hour < $1 ORDER BY hour LIMIT $2";
+        + "(SELECT account, hour FROM sent_recipients WHERE hour < $1 ORDER BY hour LIMIT $2 FOR UPDATE SKIP LOCKED)";
 
     /// <summary>
     /// Deletes failures whose retry was due before $1. If mail were queued, the retry would have happened.
     /// </summary>
     public const string ForgetTroubles =
         "DELETE FROM domain_trouble WHERE domain IN "
-        + "(SELECT domain FROM domain_trouble WHERE next_attempt < $1 ORDER BY next_attempt LIMIT $2";
+        + "(SELECT domain FROM domain_trouble WHERE next_attempt < $1 ORDER BY next_attempt LIMIT $2 "
+        + "FOR UPDATE SKIP LOCKED)";
 
     /// <summary>Counts are kept longer than the 24 hours in which they apply, because node clocks differ.</summary>
     public static readonly TimeSpan SentFor = TimeSpan.FromDays(2);

@@ -147,7 +147,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
         cancellationToken);
 
     /// <summary>Deletes expired entries whose row was never written, or whose deletion was interrupted.</summary>
-    public Task DeleteOrphansAsync(DateTimeOffset now, CancellationToken cancellationToken) => engine.WriteAsync(
+    public Task<int> DeleteOrphansAsync(DateTimeOffset now, CancellationToken cancellationToken) => engine.WriteAsync(
         session => session.RunAsync(DeleteOrphans, now.ToUnixTimeMilliseconds()), cancellationToken);
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -77,12 +76,6 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
             session => RetentionReads.ListAsync(session, after, presetDays, now, limit), cancellationToken);
 
     // A configured default applies to nearly every mailbox, so a full scan is no slower.
-    IAsyncEnumerable<ImmutableArray<RetentionCandidate>> IQuotaStore.FindRetentionAsync(
-        int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
-        presetDays > 0
-            ? IQuotaStore.ScanRetentionAsync(this, presetDays, now, limit, cancellationToken)
-            : new RetentionSearch(engine, now, limit).RunAsync(cancellationToken);
-
     public ValueTask<int?> ShortestRetentionAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(RetentionReads.ShortestAsync, cancellationToken);
 

@@ -107,24 +107,33 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     /// <summary>
     /// Erases the removed users, domains and folder names that have expired, and finishes interrupted erasures.
     /// </summary>
-    public async Task SweepAsync(CancellationToken cancellationToken)
+    /// <returns>True if there may be more after this one transaction.</returns>
+    public async Task<bool> SweepBatchAsync(CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
         var before = (now - keeping.AccountsFor).ToUnixTimeMilliseconds();
-        await _eraser.EraseDueAsync(before, cancellationToken).ConfigureAwait(false);
-        while (await FindAsync(FindDueDomain).ConfigureAwait(false) is { } domain)
+        if (await _eraser.EraseDueBatchAsync(before, cancellationToken).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        if (await FindAsync(FindDueDomain).ConfigureAwait(false) is { } domain)
         {
             _ = await engine.ChangeAsync(
                 session => RemovedDomains.EraseAsync(session, domain), static _ => default, cancellationToken)
                 .ConfigureAwait(false);
+            return true;
         }
 
         before = (now - keeping.MessagesFor - s_clockTolerance).ToUnixTimeMilliseconds();
-        while (await FindAsync(FindDueFolder).ConfigureAwait(false) is { } mailbox)
+        if (await FindAsync(FindDueFolder).ConfigureAwait(false) is { } mailbox)
         {
             _ = await engine.WriteAsync(session => session.RunAsync(ForgetFolders, mailbox, before), cancellationToken)
                 .ConfigureAwait(false);
+            return true;
         }
+
+        return false;
 
         ValueTask<long?> FindAsync(string sql) =>
             engine.ReadAsync(session => session.NumberAsync(sql, before), cancellationToken);

@@ -36,7 +36,7 @@ internal static class RetentionReads
         }
 
         var rows = await session.ListAsync(
-            AllMailboxes, row => (Mailbox: new MailboxId(row.Number(0)), Candidate: Candidate(row, now)),
+            AllMailboxes, row => (Mailbox: new MailboxId(row.Number(0)), Candidate: Candidate(row, row.Number(1), now)),
             presetDays ?? (int)MailboxLimits.None, after.Value, limit).ConfigureAwait(false);
         return new(
             [.. rows.Select(static row => row.Candidate).OfType<RetentionCandidate>()],
@@ -66,10 +66,10 @@ internal static class RetentionReads
     }
 
     /// <summary>
-    /// Reads a mailbox id, its retention in days and its oldest date. Returns null if nothing has expired.
+    /// Reads a mailbox id from column 0 and its oldest date from column 2. Returns null if nothing has expired.
     /// </summary>
-    public static RetentionCandidate? Candidate(ISqlRow row, DateTimeOffset now) =>
-        row.Number(1) is > 0 and var days && now.AddDays(-days) is var before
+    public static RetentionCandidate? Candidate(ISqlRow row, long days, DateTimeOffset now) =>
+        days > 0 && now.AddDays(-days) is var before
         && row.Number(2) < before.ToUnixTimeMilliseconds()
             ? new(new MailboxId(row.Number(0)), before)
             : null;

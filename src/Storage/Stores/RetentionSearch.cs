@@ -1,120 +1,93 @@
-using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
+using System.Globalization;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Finds the mailboxes that may hold expired messages, starting from the accounts, domains and tenants that set a
-/// retention. Its cost follows the number of those mailboxes, not the size of the installation.
+/// Visits first the accounts that set a retention, and then the accounts of the domains that set or inherit one. A
+/// position is "account ID" or "domain ID LOCAL-PART", and names the last row that was visited.
 /// </summary>
-/// <param name="limit">The number of rows per read, and roughly the number that is examined for each page.</param>
-internal sealed class RetentionSearch(ISqlEngine engine, DateTimeOffset now, int limit)
+internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
 {
-    // Each query lists at most $2 rows after the key $1.
     internal const string Accounts =
         $"SELECT a.id, a.retention_days, {Oldest} FROM account a "
         + "WHERE a.retention_days > 0 AND a.removed IS NULL AND a.id > $1 ORDER BY a.id LIMIT $2";
 
-    // An account with a setting of its own is not covered by the domain's.
-    internal const string AccountsOfDomain =
-        $"SELECT a.id, CASE WHEN a.retention_days IS NULL THEN $4 ELSE 0 END, {Oldest}, a.folded FROM account a "
-        + "WHERE a.domain = $3 AND a.folded > $1 ORDER BY a.folded LIMIT $2";
+    /// <summary>The assumed size of a domain, which decides how many domains are read for one page.</summary>
+    private const int AccountsPerDomain = 16;
+
+    private const string IsAnyInherited =
+        "SELECT coalesce((SELECT min(id) FROM tenant WHERE retention_days > 0), "
+        + "(SELECT min(id) FROM domain WHERE retention_days > 0))";
 
     private const string Domains =
-        "SELECT id, retention_days FROM domain WHERE retention_days > 0 AND id > $1 ORDER BY id LIMIT $2";
+        "SELECT d.id, coalesce(d.retention_days, (SELECT t.retention_days FROM tenant t WHERE t.id = d.tenant), $3) "
+        + "FROM domain d WHERE d.id >= $1 ORDER BY d.id LIMIT $2";
 
-    private const string Tenants =
-        "SELECT id, retention_days FROM tenant WHERE retention_days > 0 AND id > $1 ORDER BY id LIMIT $2";
+    private const string Members = $"SELECT a.id, a.retention_days, {Oldest}, a.domain, a.folded FROM account a WHERE ";
+    private const string OfDomains = Members + "a.domain = ANY ($2) ORDER BY a.domain, a.folded LIMIT $1";
+    private const string RestOfDomain = Members + "a.domain = $2 AND a.folded > $3 ORDER BY a.folded LIMIT $1";
 
-    private const string DomainsOfTenant =
-        "SELECT id, CAST($4 AS bigint) FROM domain WHERE tenant = $3 AND retention_days IS NULL AND id > $1 "
-        + "ORDER BY id LIMIT $2";
+    private const string Oldest =
+        "coalesce((SELECT f.oldest FROM folder f WHERE f.mailbox = a.id AND f.id = 1), 9223372036854775807)";
 
-    private const string Oldest = "(SELECT f.oldest FROM folder f WHERE f.mailbox = a.id AND f.id = 1)";
+    public ValueTask<RetentionBatch> FindAsync(
+        string position, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => position.Split(' ', 3) switch
+            {
+                ["domain", var id, var after] => InDomainsAsync(session, Id(id), after, presetDays, now, limit),
+                ["account", var id] => InAccountsAsync(session, Id(id), presetDays, now, limit),
+                _ => InAccountsAsync(session, 0, presetDays, now, limit),
+            },
+            cancellationToken);
 
-    public async IAsyncEnumerable<ImmutableArray<RetentionCandidate>> RunAsync(
-        [EnumeratorCancellation] CancellationToken stop)
+    public Task RaiseOldestAsync(StoreOperation.RaiseOldest raise, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            session => session.RunAsync(
+                "UPDATE folder SET oldest = $4 WHERE mailbox = $1 AND id = $2 AND last_number = $3",
+                raise.Mailbox.Value, raise.Folder.Value, raise.LastNumber.Value,
+                raise.Oldest?.ToUnixTimeMilliseconds() ?? long.MaxValue),
+            cancellationToken);
+
+    private static long Id(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    private static async ValueTask<RetentionBatch> InAccountsAsync(
+        ISqlSession session, long after, int? presetDays, DateTimeOffset now, int limit)
     {
-        var page = ImmutableArray.CreateBuilder<RetentionCandidate>();
-        var visited = 0;
-        await foreach (var candidate in MailboxesAsync(stop).ConfigureAwait(false))
-        {
-            if (candidate is not null)
-            {
-                page.Add(candidate);
-            }
-
-            if (++visited % limit == 0)
-            {
-                yield return page.DrainToImmutable();
-            }
-        }
-
-        if (page.Count > 0)
-        {
-            yield return page.DrainToImmutable();
-        }
+        var rows = await session.ListAsync(
+            Accounts, row => (Id: row.Number(0), Found: RetentionReads.Candidate(row, row.Number(1), now)), after,
+            limit).ConfigureAwait(false);
+        var rest = rows.Length == limit ? new([], FormattableString.Invariant($"account {rows[^1].Id}"), 0)
+            : presetDays > 0 || await session.NumberAsync(IsAnyInherited).ConfigureAwait(false) is not null
+                ? await InDomainsAsync(session, 0, "", presetDays, now, limit).ConfigureAwait(false)
+                : new([], null, 0);
+        return new(
+            [.. rows.Select(static row => row.Found).OfType<RetentionCandidate>(), .. rest.Candidates], rest.Next,
+            rows.Length + rest.Examined);
     }
 
-    /// <summary>Yields an item for each mailbox that is visited: null if nothing in it has expired.</summary>
-    private async IAsyncEnumerable<RetentionCandidate?> MailboxesAsync([EnumeratorCancellation] CancellationToken stop)
+    /// <param name="after">If it is not empty, only the rest of the domain <paramref name="first"/> is read.</param>
+    private static async ValueTask<RetentionBatch> InDomainsAsync(
+        ISqlSession session, long first, string after, int? presetDays, DateTimeOffset now, int limit)
     {
-        await foreach (var account in RowsAsync(Accounts, 0L, row => (row.Number(0), Candidate(row)), [], stop)
-            .ConfigureAwait(false))
-        {
-            yield return account;
-        }
+        var domainsMax = after.Length > 0 ? 1 : (limit / AccountsPerDomain) + 2;
+        var domains = await session.ListAsync(
+            Domains, static row => (Id: row.Number(0), Days: row.Number(1)), first, domainsMax, presetDays ?? 0)
+            .ConfigureAwait(false);
+        var days = domains.Where(static domain => domain.Days > 0).ToDictionary();
+        var isResumed = after.Length > 0 && days.ContainsKey(first);
 
-        await foreach (var (domain, days) in DomainsAsync(stop).ConfigureAwait(false))
-        {
-            await foreach (var account in RowsAsync(
-                AccountsOfDomain, "", row => (row.Text(3), Candidate(row)), [domain, days], stop).ConfigureAwait(false))
-            {
-                yield return account;
-            }
-        }
-    }
-
-    /// <summary>Yields the domains that set a retention or inherit one.</summary>
-    private async IAsyncEnumerable<(long Id, long Days)> DomainsAsync([EnumeratorCancellation] CancellationToken stop)
-    {
-        await foreach (var domain in RowsAsync(Domains, 0L, Level, [], stop).ConfigureAwait(false))
-        {
-            yield return domain;
-        }
-
-        await foreach (var (tenant, days) in RowsAsync(Tenants, 0L, Level, [], stop).ConfigureAwait(false))
-        {
-            await foreach (var domain in RowsAsync(DomainsOfTenant, 0L, Level, [tenant, days], stop)
-                .ConfigureAwait(false))
-            {
-                yield return domain;
-            }
-        }
-    }
-
-    private static (long Key, (long Id, long Days) Item) Level(ISqlRow row) =>
-        (row.Number(0), (row.Number(0), row.Number(1)));
-
-    private RetentionCandidate? Candidate(ISqlRow row) => RetentionReads.Candidate(row, now);
-
-    /// <param name="values">The parameters from $3 on.</param>
-    private async IAsyncEnumerable<TItem> RowsAsync<TKey, TItem>(
-        string sql, TKey after, Func<ISqlRow, (TKey Key, TItem Item)> read, object[] values,
-        [EnumeratorCancellation] CancellationToken stop)
-    {
-        ImmutableArray<(TKey Key, TItem Item)> rows;
-        do
-        {
-            object?[] all = [after, limit, .. values];
-            rows = await engine.ReadAsync(session => session.ListAsync(sql, read, all), stop).ConfigureAwait(false);
-            foreach (var row in rows)
-            {
-                after = row.Key;
-                yield return row.Item;
-            }
-        }
-        while (rows.Length == limit);
+        // An account with a setting of its own is not covered by the domain's.
+        var rows = await session.ListAsync(
+            isResumed ? RestOfDomain : OfDomains,
+            row => (Domain: row.Number(3), Name: row.Text(4),
+                Found: row.IsNull(1) ? RetentionReads.Candidate(row, days[row.Number(3)], now) : null),
+            isResumed ? [limit, first, after] : [limit, days.Keys.ToArray()]).ConfigureAwait(false);
+        var next = rows.Length == limit ? FormattableString.Invariant($"domain {rows[^1].Domain} {rows[^1].Name}")
+            : domains.Length == domainsMax ? FormattableString.Invariant($"domain {domains[^1].Id + 1} ")
+            : null;
+        return new(
+            [.. rows.Select(static row => row.Found).OfType<RetentionCandidate>()], next, domains.Length + rows.Length);
     }
 }

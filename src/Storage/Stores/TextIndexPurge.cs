@@ -1,22 +1,23 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
+using System.Globalization;
+using MailCluster.Actors.Jobs;
 using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
-/// Deletes the full-text index of tenants who have turned it off, in small transactions. No progress is stored. The
+/// Deletes the full-text index of tenants who have turned it off, in small transactions. The
 /// remaining rows show what is left to do, so any node can finish what another began.
 /// </summary>
 internal sealed class TextIndexPurge(ISqlEngine engine)
 {
-    /// <summary>The number of tenants, mailboxes or messages that one statement examines.</summary>
+    /// <summary>The number of mailboxes or messages that one statement examines.</summary>
     internal const int PageRows = 1000;
 
     private const long TextsPerWrite = 256;
 
     private const string TenantsWithoutIndex =
-        "SELECT id, id FROM tenant WHERE search_index = 0 AND id > $1 ORDER BY id LIMIT $2";
+        "SELECT id FROM tenant WHERE search_index = 0 AND id >= $1 ORDER BY id LIMIT 2";
 
     // This is null if account "a" has nothing in the index. Each min() costs one primary key lookup.
     private const string FirstEntry =
@@ -38,56 +39,78 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
         $"DELETE FROM message_cache WHERE {IsSignature} "
         + "AND body IN (SELECT body FROM message WHERE mailbox = $1 AND number BETWEEN $2 AND $3)";
 
+    private static readonly TimeSpan SweepPause = TimeSpan.FromSeconds(1);
+
     /// <summary>The tenants that the last complete sweep has purged.</summary>
-    private ImmutableHashSet<long> _swept = [];
+    private HashSet<long> _swept = [];
+
+    private HashSet<long> _sweeping = [];
 
     /// <summary>Purges the index of a tenant, including that of its removed users.</summary>
-    public Task RunAsync(TenantId tenant, CancellationToken cancellationToken) =>
-        PurgeAsync(tenant.Value, withSignatures: true, cancellationToken);
-
-    /// <summary>
-    /// Finishes interrupted purges. If there is nothing to do, it writes nothing and only reads the list of tenants
-    /// without an index and their mailboxes.
-    /// </summary>
-    public async Task SweepAsync(CancellationToken cancellationToken)
+    public async Task RunAsync(TenantId tenant, CancellationToken cancellationToken)
     {
-        var swept = ImmutableHashSet.CreateBuilder<long>();
-        await foreach (var tenants in PagesAsync(TenantsWithoutIndex, [], cancellationToken).ConfigureAwait(false))
+        for ((long Tenant, long After)? next = (tenant.Value, 0); next is { } from;)
         {
-            foreach (var (tenant, _) in tenants)
-            {
-                // Finding signatures means reading every message row, so a node does it only once per tenant.
-                await PurgeAsync(tenant, !_swept.Contains(tenant), cancellationToken).ConfigureAwait(false);
-                swept.Add(tenant);
-            }
+            next = await PurgePageAsync(from.Tenant, from.After, withSignatures: true, cancellationToken)
+                .ConfigureAwait(false);
         }
-
-        _swept = swept.ToImmutable();
     }
 
-    private async Task PurgeAsync(long tenant, bool withSignatures, CancellationToken stop)
+    /// <summary>
+    /// Finishes interrupted purges, for one page of mailboxes. If there is nothing to do, it writes nothing.
+    /// </summary>
+    /// <param name="position">The tenant and the last mailbox, separated by a space.</param>
+    public async Task<JobStep> SweepBatchAsync(string position, CancellationToken cancellationToken)
     {
-        // Removed users are stored under the negated tenant id, and removed messages under the negated mailbox id.
-        foreach (var number in (long[])[tenant, -tenant])
+        var (from, after) = position.Split(' ') is [var first, var second]
+            ? (long.Parse(first, CultureInfo.InvariantCulture), long.Parse(second, CultureInfo.InvariantCulture))
+            : default;
+        var tenants = await engine.ReadAsync(
+            session => session.NumbersAsync(TenantsWithoutIndex, Math.Abs(from)), cancellationToken)
+            .ConfigureAwait(false);
+        if (tenants is [var tenant, ..])
         {
-            await foreach (var mailboxes in PagesAsync(Mailboxes, [number], stop).ConfigureAwait(false))
-            {
-                foreach (var (mailbox, hasTexts) in mailboxes)
-                {
-                    for (var isMore = hasTexts; isMore;)
-                    {
-                        isMore = await engine.WriteAsync(session => ForgetSomeTextsAsync(session, mailbox), stop)
-                            .ConfigureAwait(false);
-                    }
+            (from, after) = tenant == Math.Abs(from) ? (from, after) : (tenant, 0);
+            _sweeping.Add(tenant);
 
-                    if (withSignatures)
-                    {
-                        await ForgetSignaturesAsync(mailbox, stop).ConfigureAwait(false);
-                        await ForgetSignaturesAsync(-mailbox, stop).ConfigureAwait(false);
-                    }
-                }
+            // Finding signatures means reading every message row, so it is done only once per tenant.
+            var rest = await PurgePageAsync(from, after, !_swept.Contains(tenant), cancellationToken)
+                .ConfigureAwait(false);
+            if (rest is not null || tenants.Length > 1)
+            {
+                (from, after) = rest ?? (tenants[1], 0);
+                return JobStep.More(FormattableString.Invariant($"{from} {after}"), SweepPause);
             }
         }
+
+        (_swept, _sweeping) = (_sweeping, []);
+        return JobStep.Done;
+    }
+
+    /// <returns>Where the next page starts, or null at the end of the tenant.</returns>
+    private async Task<(long Tenant, long After)?> PurgePageAsync(
+        long tenant, long after, bool withSignatures, CancellationToken stop)
+    {
+        // Removed users are stored under the negated tenant id, and removed messages under the negated mailbox id.
+        var mailboxes = await ListAsync(Mailboxes, after, tenant, stop).ConfigureAwait(false);
+        foreach (var (mailbox, hasTexts) in mailboxes)
+        {
+            for (var isMore = hasTexts; isMore;)
+            {
+                isMore = await engine.WriteAsync(session => ForgetSomeTextsAsync(session, mailbox), stop)
+                    .ConfigureAwait(false);
+            }
+
+            if (withSignatures)
+            {
+                await ForgetSignaturesAsync(mailbox, stop).ConfigureAwait(false);
+                await ForgetSignaturesAsync(-mailbox, stop).ConfigureAwait(false);
+            }
+        }
+
+        return mailboxes.Length == PageRows ? (tenant, mailboxes[^1].Key)
+            : tenant > 0 ? await PurgePageAsync(-tenant, 0, withSignatures, stop).ConfigureAwait(false)
+            : null;
     }
 
     /// <summary>
@@ -111,8 +134,10 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
 
     private async Task ForgetSignaturesAsync(long mailbox, CancellationToken stop)
     {
-        await foreach (var messages in PagesAsync(Messages, [mailbox], stop).ConfigureAwait(false))
+        for (long? next = 0; next is { } after;)
         {
+            var messages = await ListAsync(Messages, after, mailbox, stop).ConfigureAwait(false);
+            next = messages.Length == PageRows ? messages[^1].Key : null;
             if (messages.Any(static message => message.HasRows))
             {
                 _ = await engine.WriteAsync(
@@ -125,23 +150,9 @@ internal sealed class TextIndexPurge(ISqlEngine engine)
     /// <param name="sql">
     /// Lists at most $2 keys after the key $1, each with a second column that is null where there is nothing to remove.
     /// </param>
-    /// <param name="values">The parameters from $3 on.</param>
-    private async IAsyncEnumerable<ImmutableArray<(long Key, bool HasRows)>> PagesAsync(
-        string sql, object[] values, [EnumeratorCancellation] CancellationToken stop)
-    {
-        for (var after = 0L; ;)
-        {
-            object[] all = [after, (long)PageRows, .. values];
-            var page = await engine.ReadAsync(
-                session => session.ListAsync(sql, static row => (Key: row.Number(0), !row.IsNull(1)), all), stop)
-                .ConfigureAwait(false);
-            yield return page;
-            if (page.Length < PageRows)
-            {
-                yield break;
-            }
-
-            after = page[^1].Key;
-        }
-    }
+    /// <param name="owner">The parameter $3.</param>
+    private ValueTask<ImmutableArray<(long Key, bool HasRows)>> ListAsync(
+        string sql, long after, long owner, CancellationToken stop) => engine.ReadAsync(
+        session => session.ListAsync(sql, static row => (row.Number(0), !row.IsNull(1)), after, (long)PageRows, owner),
+        stop);
 }

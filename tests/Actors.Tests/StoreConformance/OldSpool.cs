@@ -107,6 +107,7 @@ internal static class OldSpool
         await execute(Write);
 
         await using var opened = await open();
+        Assert.Equal(2, opened.Spool.Count);
         Assert.Empty(await opened.MessageCache.ReadAsync(OldHead, [row.Body], token));
         await execute(Write);
         var rows = await opened.Spool.ListAsync(new SpoolFilter(), default, 10, token);

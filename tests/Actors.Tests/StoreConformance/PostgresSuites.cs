@@ -43,6 +43,8 @@ public sealed class PostgresModelTests() : ModelSuite(new PostgresEngine());
 [Collection(Alone.Name)]
 public sealed class PostgresStreamTests() : StreamSuite(new PostgresEngine());
 
+public sealed class PostgresJobTests() : JobSuite(new PostgresEngine());
+
 public sealed class PostgresAccessTests() : AccessSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

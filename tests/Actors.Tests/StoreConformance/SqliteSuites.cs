@@ -43,6 +43,8 @@ public sealed class SqliteModelTests() : ModelSuite(new SqliteEngine());
 [Collection(Alone.Name)]
 public sealed class SqliteStreamTests() : StreamSuite(new SqliteEngine());
 
+public sealed class SqliteJobTests() : JobSuite(new SqliteEngine());
+
 public sealed class SqliteAccessTests() : AccessSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 

@@ -5,6 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
+using MailCluster.Storage.Bodies;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -83,6 +84,8 @@ public static class StoreSteps
         await store.Directory.AddAccountsAsync(domain, [(localPart, null)], CancellationToken.None);
         return (await store.Directory.FindAccountAsync(localPart, domain, CancellationToken.None))!.Id.Mailbox;
     }
+
+    internal static ISqlEngine SqlEngine(this IMailStore store) => ((SealedBodyStore)store.Bodies).Rows.Engine;
 
     public static StoreOperation.InsertBody Body(this IMailStore store, string text)
     {

@@ -106,8 +106,7 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         Assert.InRange(await Engine.CostAsync(TenantSql.UsageOfTenants, (long)Month, 100L, ""), 1, 1000);
         Assert.InRange(await Engine.CostAsync(TenantSql.UsageOfDomains, (long)Month, 100L, "", "large"), 1, 1000);
         Assert.InRange(await Engine.CostAsync(RetentionSearch.Accounts, 0L, 256L), 1, 100);
-        var pages = await Store.Quotas.FindRetentionAsync(null, StoreSteps.Received.AddDays(2), 10, Token)
-            .ToListAsync(Token);
+        var pages = await FindRetentionAsync(null, StoreSteps.Received.AddDays(2), 10);
         Assert.Equal(alice, Assert.Single(Assert.Single(pages)).Mailbox);
     }
 
@@ -137,11 +136,33 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         await Store.Directory.RemoveAccountAsync("user2", "d0.plain.test", Token);
         var now = StoreSteps.Received.AddDays(10);
         var scanned = (await Store.Quotas.ListRetentionAsync(default, null, now, 1000, Token)).Candidates;
-        var pages = await Store.Quotas.FindRetentionAsync(null, now, 2, Token).ToListAsync(Token);
+        var pages = await FindRetentionAsync(null, now, 2);
 
         // Seven users have 3 days of their own, two have their domain's 4, and one has its tenant's 5.
         Assert.Equal(10, scanned.Length);
         Assert.Equal(scanned, pages.SelectMany(page => page).OrderBy(candidate => candidate.Mailbox.Value));
+
+        // A preset adds the one user who has no setting at any level.
+        scanned = (await Store.Quotas.ListRetentionAsync(default, 1, now, 1000, Token)).Candidates;
+        Assert.Equal(11, scanned.Length);
+        foreach (var limit in (int[])[1, 3, 7, 1000])
+        {
+            pages = await FindRetentionAsync(1, now, limit);
+            Assert.Equal(scanned, pages.SelectMany(page => page).OrderBy(candidate => candidate.Mailbox.Value));
+        }
+    }
+
+    private async Task<List<RetentionCandidate[]>> FindRetentionAsync(int? presetDays, DateTimeOffset now, int limit)
+    {
+        List<RetentionCandidate[]> pages = [];
+        for (var position = ""; position is not null;)
+        {
+            var batch = await new RetentionSearch(Store.SqlEngine()).FindAsync(position, presetDays, now, limit, Token);
+            pages.Add([.. batch.Candidates]);
+            position = batch.Next;
+        }
+
+        return pages;
     }
 
     private async Task CommitAsync(params StoreOperation[] operations) =>

@@ -156,6 +156,7 @@ internal static class RoleTable
         new("POST store/move", Who.Host, "store.move") { Path = "store/move?to=database" },
         new("POST store/audit", Who.Host),
         new("POST store/claim", Who.Host) { Status = 409 },
+        new("GET jobs", Who.ReadHost),
         new("GET cluster", Who.ReadHost) { Status = 404 },
         new("POST cluster/nodes/{name}/drain", Who.Host) { Path = "cluster/nodes/a/drain", Status = 404 },
     ];

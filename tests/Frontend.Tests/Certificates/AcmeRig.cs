@@ -94,7 +94,7 @@ internal sealed class AcmeRig : IAsyncDisposable
         await (_services?.DisposeAsync() ?? default);
         var options = Options(Folder, settings);
         var protector = new SecretProtector();
-        using var encryption = new StoreEncryption(Engine, protector, null, Clock, NullLogger.Instance);
+        var encryption = new StoreEncryption(Engine, protector, null, Clock, NullLogger.Instance);
         await encryption.OpenAsync(options.Store.MasterKeyFile, Token);
         var services = new ServiceCollection().AddMetrics().AddLogging();
         services.AddSingleton<TimeProvider>(Clock).AddSingleton<ISqlEngine>(Engine).AddSingleton(protector)

@@ -1,8 +1,10 @@
+using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Certificates;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Storage.Stores.Certificates;
 using MailCluster.Testing.Dns;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Certificates;
@@ -126,7 +128,7 @@ public sealed class OrderingTests
             return null;
         };
 
-        rig.Get<AcmeService>().Start();
+        await using var jobs = new JobRunner(rig.Clock, NullLogger.Instance).Start(rig.Get<AcmeService>().CreateJobs());
         await ordered.Task.WaitAsync(TimeSpan.FromSeconds(50), Token);
 
         await rig.AssertStateAsync("mail.a.test", "pending");

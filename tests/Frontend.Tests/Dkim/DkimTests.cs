@@ -1,11 +1,11 @@
 using System.Net.Http.Json;
+using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Storage.Stores;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Dkim;
@@ -23,14 +23,14 @@ public sealed class DkimTests : IAsyncLifetime
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    private DkimRotation Rotation => _node.Node.Services.GetServices<IHostedService>().OfType<DkimRotation>().Single();
+    private DkimRotation Rotation => _node.Node.Services.GetRequiredService<DkimRotation>();
 
     public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
 
         // The tests take the job's steps themselves.
-        await Rotation.StopAsync(Cancelled);
+        await _node.Node.Services.GetRequiredService<JobRunner>().DisposeAsync();
         await _node.Node.Store.Directory.AddDomainAsync("tenant", Domain, Cancelled);
     }
 

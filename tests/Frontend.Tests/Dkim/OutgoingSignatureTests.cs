@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
+using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
@@ -11,7 +12,6 @@ using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using MimeKit;
 using MimeKit.Cryptography;
 using Org.BouncyCastle.Crypto;
@@ -36,7 +36,7 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    private DkimRotation Rotation => _node.Node.Services.GetServices<IHostedService>().OfType<DkimRotation>().Single();
+    private DkimRotation Rotation => _node.Node.Services.GetRequiredService<DkimRotation>();
 
     public async ValueTask InitializeAsync()
     {
@@ -53,7 +53,7 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
         _node.Settings["Outbound:Port"] = $"{((IPEndPoint)_remote.LocalEndpoint).Port}";
         await _node.InitializeAsync();
         // The test takes the job's steps itself.
-        await Rotation.StopAsync(Cancelled);
+        await _node.Node.Services.GetRequiredService<JobRunner>().DisposeAsync();
         await _node.Node.Store.Directory.AddDomainAsync("tenant", Domain, Cancelled);
         await RunAsync(null, "user", "add", User, "--password", Password);
     }

@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 using System.Reflection;
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge;
@@ -15,6 +16,7 @@ using MailCluster.Frontend.Tests.Setup;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Observability;
@@ -33,11 +35,12 @@ public sealed class UnsentMailTests
     [Fact]
     public void The_warning_starts_with_the_first_message_is_logged_hourly_and_ends_with_the_last()
     {
-        using var watch = Start(isOn: false);
+        var watch = Start(isOn: false);
         Assert.Null(watch.Warning);
 
         Queues.HasMail = true;
-        _notifications.Here!(default, []);
+        _time.Post(() => _notifications.Here!(default, []));
+        _time.RunUntilIdle();
         Assert.NotNull(watch.Warning);
         Assert.Contains("Outbound.Enabled", Assert.Single(_log.Lines), StringComparison.Ordinal);
         _time.Advance(UnsentMailWatch.LogInterval * 1.5);
@@ -52,7 +55,7 @@ public sealed class UnsentMailTests
     public void Mail_from_before_the_start_is_found_once_the_store_answers()
     {
         (Queues.HasMail, Queues.IsUnavailable) = (true, true);
-        using var watch = Start(isOn: false);
+        var watch = Start(isOn: false);
 
         Queues.IsUnavailable = false;
         _time.Advance(UnsentMailWatch.CheckInterval);
@@ -65,7 +68,7 @@ public sealed class UnsentMailTests
     {
         Queues.HasMail = true;
 
-        using var watch = Start(isOn: true);
+        var watch = Start(isOn: true);
 
         Assert.Null(watch.Warning);
         Assert.Null(_notifications.Here);
@@ -131,7 +134,7 @@ public sealed class UnsentMailTests
     private UnsentMailWatch Start(bool isOn)
     {
         var watch = new UnsentMailWatch(new OutboundOptions { IsOn = isOn }, _store, _notifications, _time.Time, _log);
-        watch.Start();
+        _time.Post(() => new JobRunner(_time.Time, NullLogger.Instance).Start(watch.CreateJobs()));
         _time.Advance(TimeSpan.FromSeconds(1));
         return watch;
     }

@@ -41,7 +41,7 @@ internal sealed class TestHost : IDisposable
             _services.GetRequiredService<IMeterFactory>());
         if (File.Exists(MasterKeyFile))
         {
-            using var encryption = new StoreEncryption(
+            var encryption = new StoreEncryption(
                 store.Engine, store.Secrets, null, TimeProvider.System, NullLogger.Instance);
             await encryption.OpenAsync(MasterKeyFile, CancellationToken.None);
         }

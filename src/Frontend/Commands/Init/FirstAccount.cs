@@ -95,7 +95,7 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
             _ = MasterKeyFiles.Create(file);
         }
 
-        using var encryption = new StoreEncryption(store.Engine, store.Secrets, null, time, NullLogger.Instance);
+        var encryption = new StoreEncryption(store.Engine, store.Secrets, null, time, NullLogger.Instance);
         await encryption.OpenAsync(file, CancellationToken.None);
         if (file is not null && owner is not null && !await owner.CanReadAsync(file)
             && !await owner.TakeOwnershipAsync([file]))

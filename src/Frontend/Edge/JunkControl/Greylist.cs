@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Smtp;
@@ -18,17 +19,25 @@ namespace MailCluster.Frontend.Edge.JunkControl;
 internal sealed class Greylist(
     GreylistOptions options, GreylistStore store, PolicyMetrics metrics, TimeProvider time, ILogger<Greylist> log)
 {
-    private static readonly TimeSpan TrimInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
 
     /// <summary>The entries that this node may add before it counts them again.</summary>
     private long _room;
 
-    private long _nextTrim;
-    private Task _trimming = Task.CompletedTask;
+    private long _nextCount;
+    private Task _counting = Task.CompletedTask;
 
     public bool IsOn => options.IsOn;
+
+    /// <summary>The job also runs while greylisting is off, for the entries that are left from before.</summary>
+    public Job CreateJob() => new(
+        "greylist-expiry", JobScope.Cluster, Interval,
+        async (_, stop) => JobStep.MoreIf(await store.TrimAsync(time.GetUtcNow(), stop)))
+    {
+        FirstDelay = IsOn ? TimeSpan.Zero : Interval,
+    };
 
     /// <param name="passesSpf">Is called only for a client and an attempt that are both unknown.</param>
     /// <returns>How long the client must still wait, or null if the recipient is accepted.</returns>
@@ -98,33 +107,31 @@ internal sealed class Greylist(
     }
 
     /// <summary>
-    /// Expired entries are deleted when new ones are added, so an idle node does nothing. Clients wait for that only if
-    /// there is no room without it.
+    /// The counter is read at most once a minute. Clients wait for that only if there is no room without it.
     /// </summary>
     private async ValueTask<bool> TryTakeRoomAsync(DateTimeOffset now)
     {
         lock (_gate)
         {
-            if (now.UtcTicks >= Volatile.Read(ref _nextTrim) && _trimming.IsCompleted)
+            if (now.UtcTicks >= Volatile.Read(ref _nextCount) && _counting.IsCompleted)
             {
-                _nextTrim = (now + TrimInterval).UtcTicks;
-                _trimming = TrimAsync(now);
+                _nextCount = (now + Interval).UtcTicks;
+                _counting = CountAsync();
             }
         }
 
         if (Volatile.Read(ref _room) <= 0)
         {
-            await _trimming;
+            await _counting;
         }
 
         return Interlocked.Decrement(ref _room) >= 0;
     }
 
-    private async Task TrimAsync(DateTimeOffset now)
+    private async Task CountAsync()
     {
         try
         {
-            await store.TrimAsync(now, CancellationToken.None);
             var room = options.EntriesMax - await store.CountAsync(CancellationToken.None);
             Volatile.Write(ref _room, room);
             if (room <= 0)
@@ -135,7 +142,7 @@ internal sealed class Greylist(
         catch (StoreUnavailableException)
         {
             // The store logs its outage. The next new entry tries again.
-            Volatile.Write(ref _nextTrim, 0);
+            Volatile.Write(ref _nextCount, 0);
         }
     }
 }

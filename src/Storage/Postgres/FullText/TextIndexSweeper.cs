@@ -2,21 +2,18 @@ namespace MailCluster.Storage.Postgres.FullText;
 
 /// <summary>
 /// Removes deleted messages from the full-text index. A pending row is deleted. In a segment the slot is vacated, and
-/// the terms stay until the segment is rebuilt. Every node runs this, and each skips what another has claimed.
+/// the terms stay until the segment is rebuilt.
 /// </summary>
 internal sealed class TextIndexSweeper(ISqlEngine engine, TimeProvider time)
 {
     /// <summary>The longest time that a segment keeps the terms of a deleted message.</summary>
     internal static readonly TimeSpan TermsKeptFor = TimeSpan.FromDays(30);
 
-    /// <summary>If a node fails while it rebuilds a segment, another one retries after this time.</summary>
-    private static readonly TimeSpan ClaimFor = TimeSpan.FromHours(1);
+    /// <summary>A rebuild that fails is retried after this time, so that it does not block the others.</summary>
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);
 
     /// <summary>Each row may need an advisory lock, and the server has room for a limited number.</summary>
     private const long RemovalsPerBatch = 256;
-
-    /// <summary>A rebuild takes about a second, and must not hold up the rest of the sweep for long.</summary>
-    private const int RebuildsPerSweep = 8;
 
     private const string TakeRemovals =
         "DELETE FROM text_removal WHERE ctid = ANY (ARRAY(SELECT ctid FROM text_removal LIMIT $1 "
@@ -37,30 +34,28 @@ internal sealed class TextIndexSweeper(ISqlEngine engine, TimeProvider time)
     private const string UpdateSlots =
         "UPDATE text_segment SET slots = $3, rebuild = least(rebuild, $4) WHERE mailbox = $1 AND id = $2";
 
-    private const string ClaimDue =
+    private const string PostponeDue =
         "UPDATE text_segment SET rebuild = $2 WHERE (mailbox, id) = (SELECT mailbox, id FROM text_segment "
         + $"WHERE rebuild <= $1 ORDER BY rebuild LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING {Segment.Columns}";
 
-    private readonly TextIndexPurge _purge = new(engine);
-
-    public async Task SweepAsync(CancellationToken cancellationToken)
+    /// <summary>Handles one batch of removals, or else rebuilds one segment, which takes about a second.</summary>
+    /// <returns>True if there may be more.</returns>
+    public async Task<bool> SweepBatchAsync(CancellationToken cancellationToken)
     {
-        await _purge.SweepAsync(cancellationToken).ConfigureAwait(false);
-        while (await engine.WriteAsync(RemoveBatchAsync, cancellationToken).ConfigureAwait(false))
+        if (await engine.WriteAsync(RemoveBatchAsync, cancellationToken).ConfigureAwait(false))
         {
+            return true;
         }
 
-        for (var rebuilds = 0; rebuilds < RebuildsPerSweep; rebuilds++)
+        if (await engine.WriteAsync(
+            session => session.FindAsync(PostponeDue, Segment.Read, After(TimeSpan.Zero), After(RetryAfter)),
+            cancellationToken).ConfigureAwait(false) is not { } segment)
         {
-            if (await engine.WriteAsync(
-                session => session.FindAsync(ClaimDue, Segment.Read, After(TimeSpan.Zero), After(ClaimFor)),
-                cancellationToken).ConfigureAwait(false) is not { } segment)
-            {
-                return;
-            }
-
-            await new SegmentWriter(engine).UnpackAsync(segment, cancellationToken).ConfigureAwait(false);
+            return false;
         }
+
+        await new SegmentWriter(engine).UnpackAsync(segment, cancellationToken).ConfigureAwait(false);
+        return true;
     }
 
     /// <returns>True if more removals may be queued.</returns>

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Jobs;
+
+/// <summary>Runs a node's background jobs, each independently of the others (decision 66).</summary>
+/// <param name="store">If null, this runner runs every job and keeps the positions in memory.</param>
+internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store = null) : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+    private ImmutableArray<(JobLoop Loop, Task Running)> _jobs = [];
+
+    /// <summary>While it returns true, jobs with effects outside the database are paused.</summary>
+    public Func<bool> IsTrial { get; init; } = static () => false;
+
+    public IEnumerable<JobStatus> Statuses => _jobs.Select(static job => job.Loop.Status);
+
+    /// <summary>Returns without waiting for a batch. Calls must not overlap.</summary>
+    public JobRunner Start(params IEnumerable<Job> jobs)
+    {
+        foreach (var job in jobs)
+        {
+            if (_jobs.Any(other => other.Loop.Job.Name == job.Name))
+            {
+                throw new ArgumentException($"Two jobs have the name {job.Name}.", nameof(jobs));
+            }
+
+            var loop = new JobLoop(job, job.Scope == JobScope.Cluster ? store : null, IsTrial, time, log);
+            _jobs = _jobs.Add((loop, loop.RunAsync(_stop.Token)));
+        }
+
+        return this;
+    }
+
+    /// <param name="domain">Empty if the change belongs to no single domain.</param>
+    public void OnDirectoryChanged(string domain) => Wake(loop =>
+        loop.Job.Trigger == JobTrigger.AnyChange || (loop.Job.Trigger == JobTrigger.Settings && domain.Length == 0));
+
+    /// <summary>Shards move when a node drains or dies, so that node's jobs may be free now.</summary>
+    public void OnShardsMoved() => Wake(static loop => loop.Job.Scope == JobScope.Shard || loop.IsStandby);
+
+    /// <summary>Cancels the running batches and waits for them.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (!_stop.IsCancellationRequested)
+        {
+            _stop.Cancel();
+            await Task.WhenAll(_jobs.Select(static job => job.Running));
+            _stop.Dispose();
+        }
+    }
+
+    private void Wake(Func<JobLoop, bool> isAffected)
+    {
+        foreach (var (loop, _) in _jobs)
+        {
+            if (isAffected(loop))
+            {
+                loop.Job.Wake();
+            }
+        }
+    }
+}

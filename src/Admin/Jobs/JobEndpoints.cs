@@ -1,0 +1,12 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+
+namespace MailCluster.Admin.Jobs;
+
+/// <summary>The route of <see cref="JobOperations"/>.</summary>
+internal static class JobEndpoints
+{
+    public static void Map(RouteGroupBuilder admin) => admin.Tagged("Cluster").MapGet("/jobs",
+            (Caller caller, JobOperations jobs, CancellationToken cancel) => jobs.ListAsync(caller, cancel).OkAsync())
+        .Describe("listJobs", "Lists the background jobs of all nodes, with their last success");
+}

@@ -1,0 +1,44 @@
+using System.Diagnostics.Metrics;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Jobs;
+using MailCluster.Admin.Nodes;
+using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Sqlite;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers the job runner, and collects the jobs of all features for it.</summary>
+internal static class JobServices
+{
+    /// <summary>Adds the jobs of a service. They are created when the node starts.</summary>
+    public static IServiceCollection AddJobs<T>(this IServiceCollection services, Func<T, IEnumerable<Job>> create)
+        where T : notnull => services.AddSingleton(provider => create(provider.GetRequiredService<T>()).ToArray());
+
+    public static IEnumerable<Job> GetJobs(this IServiceProvider services) =>
+        services.GetServices<Job[]>().SelectMany(static jobs => jobs);
+
+    public static void AddJobRunner(this IServiceCollection services, IMailStore store)
+    {
+        var (claims, sweeper) = store is SqliteMailStore single
+            ? (single.JobStore, single.Sweeper)
+            : (((PostgresMailStore)store).JobStore, ((PostgresMailStore)store).Sweeper);
+        services.AddSingleton(sweeper.Jobs.ToArray());
+        services.AddKeyedSingleton<INodeAnswerer, JobAnswerer>(JobAnswerer.Kind);
+        services.AddSingleton(provider =>
+        {
+            var trial = provider.GetRequiredService<TrialRestore>();
+            var runner = new JobRunner(
+                provider.GetRequiredService<TimeProvider>(),
+                provider.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Jobs"), claims)
+            {
+                IsTrial = () => trial.IsOn,
+            };
+            store.Directory.Changed += runner.OnDirectoryChanged;
+            provider.GetService<IShardHomes>()?.Changed += runner.OnShardsMoved;
+            JobMetrics.Observe(provider.GetRequiredService<IMeterFactory>(), runner);
+            return runner;
+        });
+    }
+}

@@ -1,0 +1,126 @@
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Sqlite;
+
+namespace MailCluster.Storage.Sweeps;
+
+/// <summary>
+/// Deletes bodies that have been unreferenced for a day, and the chunks of incompletely received messages. Each method
+/// is one small transaction, which skips the rows that others have locked.
+/// </summary>
+internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, TimeProvider time)
+{
+    private const long BodiesPerBatch = 64;
+
+    private const string Existing = "SELECT id FROM body WHERE id = ANY ($1)";
+
+    private const string WithoutReference =
+        "SELECT b.id FROM body b WHERE b.id = ANY ($1) AND NOT EXISTS (SELECT 1 FROM message m WHERE m.body = b.id) "
+        + "AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.body = b.id) "
+        + "AND NOT EXISTS (SELECT 1 FROM body_tail t WHERE t.source = b.id)";
+
+    // Removes SQLite's index rows of mailboxes that no longer have the body, not even among their removed messages.
+    private const string ForgetTexts =
+        "DELETE FROM indexed_text WHERE body = $1 "
+        + "AND mailbox NOT IN (SELECT abs(mailbox) FROM message WHERE body = $1)";
+
+    private bool IsSqlite => bodies.Rows.IsSqlite;
+
+    /// <summary>SQLite has a single writer, so mail waits for these transactions.</summary>
+    private int ChunksPerBatch => IsSqlite ? 64 : 256;
+
+    public async ValueTask<(bool IsMore, int Deleted)> DeleteUnreferencedAsync(ISqlSession session)
+    {
+        var due = await ListDueAsync(session, "unreferenced", options.UnreferencedFor).ConfigureAwait(false);
+        if (due.Length == 0)
+        {
+            return (false, 0);
+        }
+
+        foreach (var body in IsSqlite ? due : [])
+        {
+            _ = await session.RunAsync(ForgetTexts, body).ConfigureAwait(false);
+        }
+
+        // A commit that adds a reference to a body locks the body's row. References are looked for in a later
+        // statement, which sees all that were committed before this lock, and no new one can appear.
+        var locked = await session.NumbersAsync(Existing + " FOR UPDATE SKIP LOCKED", due).ConfigureAwait(false);
+        var free = await session.NumbersAsync(WithoutReference, locked.ToArray()).ConfigureAwait(false);
+        var emptied = await DeleteChunksAsync(session, [.. free]).ConfigureAwait(false);
+        if (bodies.MayHaveObjects)
+        {
+            _ = await session.RunAsync(LooseObjects.ReleaseOfBodies, emptied, Before(TimeSpan.Zero))
+                .ConfigureAwait(false);
+        }
+
+        _ = await session.RunAsync("DELETE FROM body WHERE id = ANY ($1)", emptied).ConfigureAwait(false);
+
+        // Referenced bodies are unmarked, and are marked again when they lose a reference. Missing bodies are unmarked
+        // too. Bodies that were locked, or that need more transactions, stay marked.
+        var skipped = await session.NumbersAsync(Existing, due.Except(locked).ToArray()).ConfigureAwait(false);
+        long[] done = [.. due.Except(free.Except(emptied)).Except(skipped)];
+        _ = await session.RunAsync("DELETE FROM unreferenced WHERE body = ANY ($1)", done).ConfigureAwait(false);
+        var messages =
+            await BodyTail.ReleaseAsync(session, emptied, Before(options.UnreferencedFor)).ConfigureAwait(false);
+        if (messages.Length > 0)
+        {
+            // From now on the message trace is the only record of these bodies.
+            _ = await TraceStore.WriteAsync(
+                session, TracePacking.Erased([.. messages.Select(static body => new BodyId(body))], time.GetUtcNow()))
+                .ConfigureAwait(false);
+        }
+
+        return (skipped.Length < due.Length, messages.Length);
+    }
+
+    public async ValueTask<(bool IsMore, int Deleted)> DeleteStagedAsync(ISqlSession session)
+    {
+        var due = await ListDueAsync(session, "staged", options.StagedFor).ConfigureAwait(false);
+        if (due.Length == 0)
+        {
+            return (false, 0);
+        }
+
+        var emptied = await DeleteChunksAsync(session, due).ConfigureAwait(false);
+        _ = await session.RunAsync("DELETE FROM staged WHERE body = ANY ($1)", emptied).ConfigureAwait(false);
+        return (true, emptied.Length);
+    }
+
+    private async ValueTask<long[]> ListDueAsync(ISqlSession session, string table, TimeSpan age) =>
+    [
+        .. await session.NumbersAsync(
+            $"SELECT body FROM {table} WHERE since <= $1 ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED", Before(age),
+            BodiesPerBatch).ConfigureAwait(false),
+    ];
+
+    /// <summary>
+    /// Deletes one batch of chunks and returns the bodies that have none left. Large bodies need several transactions.
+    /// </summary>
+    private async ValueTask<long[]> DeleteChunksAsync(ISqlSession session, long[] ids)
+    {
+        var room = ChunksPerBatch;
+        foreach (var (index, body) in ids.Index())
+        {
+            room -= await DeleteLastChunksAsync(session, body, room).ConfigureAwait(false);
+            if (room == 0)
+            {
+                return ids[..index];
+            }
+        }
+
+        return ids;
+    }
+
+    private ValueTask<int> DeleteLastChunksAsync(ISqlSession session, long body, int limit) => IsSqlite
+        ? session.RunAsync(
+            "DELETE FROM body_chunk WHERE id IN "
+            + "(SELECT id FROM body_chunk WHERE id >= $1 AND id < $2 ORDER BY id DESC LIMIT $3)",
+            body << UnitWriter.ChunkShift, (body + 1) << UnitWriter.ChunkShift, limit)
+        : session.RunAsync(
+            "DELETE FROM body_chunk WHERE body = $1 AND sequence IN "
+            + "(SELECT sequence FROM body_chunk WHERE body = $1 ORDER BY sequence DESC LIMIT $2)",
+            body, limit);
+
+    private long Before(TimeSpan age) => (time.GetUtcNow() - age).ToUnixTimeMilliseconds();
+}

@@ -1,0 +1,109 @@
+using MailCluster.Actors.Jobs;
+using MailCluster.Storage.Bodies;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Storage.Sweeps;
+
+/// <summary>The jobs that delete expired data on both engines. An engine adds those that only it needs.</summary>
+internal sealed class StoreSweeper
+{
+    private const long MessagesPerBatch = 256;
+    private const long RecordsPerBatch = 1000;
+
+    private const string DeleteRemoved =
+        "DELETE FROM message WHERE (mailbox, number) IN (SELECT mailbox, number FROM message WHERE removed <= $1 "
+        + "ORDER BY removed LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING body, removed";
+
+    private const string DeleteImportMarks =
+        "DELETE FROM import_mark WHERE (mailbox, source) IN "
+        + "(SELECT mailbox, source FROM import_mark WHERE since <= $1 ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED)";
+
+    private readonly List<Job> _jobs = [];
+    private readonly SealedBodyStore _bodies;
+    private readonly SweepOptions _options;
+    private readonly StorageMetrics _metrics;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+
+    public StoreSweeper(
+        SealedBodyStore bodies, RemovedStore removed, SweepOptions options, StorageMetrics metrics, TimeProvider time,
+        ILogger log)
+    {
+        (_bodies, _options, _metrics, _time, _log) = (bodies, options, metrics, time, log);
+        Add("removed-messages", stop => Engine.WriteAsync(DeleteRemovedAsync, stop));
+        Add("removed-users", removed.SweepBatchAsync);
+        Add("unused-bodies", DeleteBodiesAsync);
+        Add("expired-records", stop => Engine.WriteAsync(DeleteRecordsAsync, stop));
+
+        // This only finishes purges that were interrupted.
+        var rarely = options.Interval * 10;
+        Add(new("text-index-purge", JobScope.Cluster, rarely, new TextIndexPurge(Engine).SweepBatchAsync)
+        {
+            FirstDelay = rarely,
+        });
+    }
+
+    /// <summary>A job comes after those that leave work for it.</summary>
+    public IReadOnlyList<Job> Jobs => _jobs;
+
+    /// <summary>The number of bodies deleted since the store was opened, including incomplete ones.</summary>
+    public long DeletedBodies { get; private set; }
+
+    private ISqlEngine Engine => _bodies.Rows.Engine;
+
+    public void Add(Job job) => _jobs.Add(job);
+
+    /// <param name="batch">Returns true if there may be more work.</param>
+    public void Add(string name, Func<CancellationToken, Task<bool>> batch) => Add(new(
+        name, JobScope.Cluster, _options.Interval,
+        async (_, stop) => JobStep.MoreIf(await batch(stop).ConfigureAwait(false)))
+    {
+        // The jobs start one after the other, so that they do not take all connections at once.
+        FirstDelay = _options.Interval * (1 + (_jobs.Count / 100.0)),
+        LogOutage = failure => StorageLog.SweepFailed(_log, failure.Message),
+    });
+
+    /// <summary>A body counts as unreferenced since the removal of its message.</summary>
+    private async ValueTask<bool> DeleteRemovedAsync(ISqlSession session)
+    {
+        var deleted = await session.ListAsync(
+            DeleteRemoved, static row => (row.Number(0), row.Number(1)), Before(_options.RemovedFor), MessagesPerBatch)
+            .ConfigureAwait(false);
+        await AccountEraser.MarkUnreferencedAsync(session, deleted).ConfigureAwait(false);
+        return deleted.Length >= MessagesPerBatch;
+    }
+
+    private async Task<bool> DeleteBodiesAsync(CancellationToken stop)
+    {
+        var sweep = new BodySweep(_bodies, _options, _time);
+        var unreferenced = await Engine.WriteAsync(sweep.DeleteUnreferencedAsync, stop).ConfigureAwait(false);
+        _metrics.BodiesSwept.Add(unreferenced.Deleted);
+        var staged = await Engine.WriteAsync(sweep.DeleteStagedAsync, stop).ConfigureAwait(false);
+        if (unreferenced.Deleted + staged.Deleted > 0)
+        {
+            DeletedBodies += unreferenced.Deleted + staged.Deleted;
+            StorageLog.Swept(_log, unreferenced.Deleted, staged.Deleted);
+        }
+
+        return await _bodies.SweepAsync(stop).ConfigureAwait(false) || unreferenced.IsMore || staged.IsMore;
+    }
+
+    private async ValueTask<bool> DeleteRecordsAsync(ISqlSession session)
+    {
+        (string Sql, long Before)[] tables =
+        [
+            (DeleteImportMarks, Before(_options.ImportMarksFor)),
+            (OutboundSql.ForgetSent, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
+            (OutboundSql.ForgetTroubles, Before(OutboundSql.TroublesFor)),
+        ];
+        var isMore = false;
+        foreach (var (sql, before) in tables)
+        {
+            isMore |= await session.RunAsync(sql, before, RecordsPerBatch).ConfigureAwait(false) >= RecordsPerBatch;
+        }
+
+        return isMore;
+    }
+
+    private long Before(TimeSpan age) => (_time.GetUtcNow() - age).ToUnixTimeMilliseconds();
+}
