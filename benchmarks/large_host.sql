@@ -56,5 +56,14 @@ INSERT INTO quarantine (id, domain, mailbox, received, expires, author, subject,
     FROM u;
 INSERT INTO greylist (id, first_seen, expires) SELECT id, :now, :now + :day + n FROM u;
 
+-- A running host has merged its totals.
+BEGIN;
+ALTER TABLE usage_total DISABLE TRIGGER sum_merged_usage;
+UPDATE usage_total SET writer = 0 WHERE abs(scope) >= :base;
+ALTER TABLE usage_total ENABLE TRIGGER sum_merged_usage;
+INSERT INTO merged_usage AS m VALUES (0, :users, 0, 0, 0) ON CONFLICT (month) DO UPDATE SET users = m.users + :users;
+UPDATE counter SET writer = 0 WHERE scope >= :base;
+COMMIT;
+
 VACUUM ANALYZE;
 CHECKPOINT;
