@@ -4,14 +4,17 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
+using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Admin.Queue;
 
 /// <summary>Commits an administrator's changes to the queue and notifies the actors that deliver the mail.</summary>
 internal sealed class QueueWrites(
-    ICommitter committer, Spool delivery, OutboundMail outbound, SenderReports reports, TimeProvider time)
+    ICommitter committer, Spool delivery, OutboundMail outbound, SenderReports reports, MailTrace trace,
+    TimeProvider time)
 {
     private static readonly RemoteReply Removed = new(0, "5.7.1", "An operator has removed the message from the queue");
 
@@ -64,6 +67,13 @@ internal sealed class QueueWrites(
             await CommitAsync(
                 Entry(caller, "queue.remove", [.. message]).Set("bounced", null, isReturned),
                 [.. report.Operations, .. message.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);
+            foreach (var row in message)
+            {
+                SpoolSender.Trace(
+                    trace, row, report.Rows.IsEmpty ? TraceKind.Removed : TraceKind.Returned,
+                    "removed from the queue by an operator");
+            }
+
             Withdraw(message);
             delivery.Committed(report.Rows);
         }

@@ -42,7 +42,11 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 }
 
 internal sealed record QueueEntry(
-    string Id, string Message, string Sender, string Recipient, string? LastError, string? Held);
+    string Id, string Message, string Sender, string Recipient, string? LastError, string? Held)
+{
+    /// <summary>The copy stays in the queue, unlike one that has failed and is about to be bounced.</summary>
+    public bool IsWaiting => Held is not null || LastError?.StartsWith("delayed", StringComparison.Ordinal) == true;
+}
 
 internal sealed record TraceEntry(string Event, string? Message, string? Mailbox, string? Recipient, string? Reason);
 

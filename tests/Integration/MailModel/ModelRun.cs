@@ -50,7 +50,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         }
 
         // A short queue keeps the polls of the other runs cheap.
-        foreach (QueueEntry entry in queued)
+        foreach (QueueEntry entry in queued.Where(entry => entry.IsWaiting))
         {
             await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/remove");
         }
@@ -206,7 +206,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             await polls.WaitForNextTickAsync(Cancelled);
             List<QueueEntry> ours = (await node.ListAsync<QueueEntry>("queue?"))
                 .FindAll(entry => IsOurs(entry.Recipient) || IsOurs(entry.Sender));
-            if (ours.TrueForAll(entry => entry.Held is not null || entry.LastError is not null))
+            if (ours.TrueForAll(entry => entry.IsWaiting || entry.LastError is not null))
             {
                 return ours;
             }

@@ -175,6 +175,8 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.AwaitTrace("ann@kept.test", "kept in the mailbox: it could be neither delivered nor bounced");
         Api.AwaitTrace("out@kept.test", "held: it could be neither delivered nor bounced");
         Until.True(() => Api.Mailbox("ann@kept.test").Count == 1, "the failed forward is in the mailbox");
+        Node.Admin("queue", "remove", (string)Assert.Single(Api.Queue("far-kept.test"))!["id"]!);
+        Api.AwaitTrace("out@kept.test", "removed from the queue by an operator");
         Node.Admin("quarantine", "set", "kept.test", "--keep-for", "1d");
         Send(stranger, "sam@forged.test", "out@kept.test");
         Api.AwaitTrace("out@kept.test", "quarantined: it could be neither delivered nor bounced");
