@@ -56,11 +56,6 @@ internal static class RemoteMail
         services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStatusCheck>();
         services.AddSingleton(provider => new OutboundTells(provider.GetService<EntityRelay>()));
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]));
-        services.AddSingleton(static provider => new ForwardedSenders(
-            provider.GetRequiredService<SenderRewriting>(), provider.GetRequiredService<AccountDirectory>())
-        {
-            Upgrade = provider.GetRequiredService<ClusterUpgrade>(),
-        });
         services.AddSingleton(provider => new SenderReports(
             provider.GetRequiredService<RecipientRoutes>(), provider.GetRequiredService<IMailStore>().Bodies,
             provider.GetRequiredService<ISpoolStore>(), hostName, mail.Queue,

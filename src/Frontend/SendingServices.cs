@@ -12,6 +12,7 @@ using MailCluster.Remote;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
+using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend;
@@ -26,7 +27,7 @@ internal static class SendingServices
         services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
         services.AddSingleton<RecipientLimits>().AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
         services.AddSingleton<MailboxOwners>().AddSingleton<ForwardingBudgets>().AddSingleton<LimitNotices>();
-        services.AddSingleton<UnbouncedMail>();
+        services.AddSingleton<UnbouncedMail>().AddSingleton(Senders);
         services.AddSingleton(provider => new LocalAddresses(
             options.Outbound.SourceNetworks, provider.GetRequiredService<TimeProvider>()));
         services.AddKeyedSingleton<INodeAnswerer, SourceAddressAnswerer>(SourceAddressAnswerer.Kind);
@@ -47,6 +48,12 @@ internal static class SendingServices
 
     private static ILogger LogOf(IServiceProvider provider) =>
         provider.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Outbound");
+
+    private static ForwardedSenders Senders(IServiceProvider provider) =>
+        new(provider.GetRequiredService<SenderRewriting>(), provider.GetRequiredService<AccountDirectory>())
+        {
+            Upgrade = provider.GetRequiredService<ClusterUpgrade>(),
+        };
 
     private static RecipientRoutes Routes(IServiceProvider provider) => new(
         provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<ForwardedSenders>(),

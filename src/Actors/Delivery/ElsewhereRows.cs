@@ -63,7 +63,8 @@ public sealed class ElsewhereRows(
                     sender, target.Address, envelope.Body, envelope.SmtpUtf8, envelope.User?.Address)
                 {
                     Wishes = WishesOf(envelope, to, target),
-                    Others = Spool.OthersOf(same.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
+                    Others = Spool.OthersOf(
+                        same.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
                     Origin = origin,
                 },
                 now,

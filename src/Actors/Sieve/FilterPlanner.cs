@@ -22,7 +22,7 @@ internal sealed class FilterPlanner(
     public async ValueTask FillAsync(FilterPlan plan, Func<SpoolRow, ValueTask<SieveResult>> run)
     {
         var (sent, copies) = (new List<SieveAction>(), new List<Copy>());
-        var runs = new List<(PlannedRecipient Recipient, SieveResult Result)>();
+        var runs = new List<(PlannedRecipient Recipient, SieveResult Run)>();
         foreach (var row in plan.Row.ForEachRecipient())
         {
             plan.Current = new(row);
@@ -39,7 +39,7 @@ internal sealed class FilterPlanner(
 
         // Of equal actions only the first is carried out, so those of the host and the tenant come before any user's.
         foreach (var (recipient, action) in runs
-            .SelectMany(static one => one.Result.Actions, static (one, action) => (one.Recipient, Action: action))
+            .SelectMany(static one => one.Run.Actions, static (one, action) => (one.Recipient, Action: action))
             .Where(static one => one.Action is not SieveAction.Store).OrderBy(static one => one.Action.Level))
         {
             plan.Current = recipient;

@@ -85,7 +85,7 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
             return Refusal.NotFound("pool", name);
         }
 
-        var user = (await store.ListAssignmentsAsync(cancellationToken)).FirstOrDefault(use => use.Pool == pool.Name);
+        var user = (await store.ListAssignmentsAsync(pool.Name, 1, cancellationToken)).FirstOrDefault();
         using var audit = caller.Audit("pool.remove", null, pool.Name).Set("addresses", TextOf(pool), null);
         return Refusal.From(
             await store.RemoveAsync(pool.Name, cancellationToken), "pool", name,
@@ -152,18 +152,20 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
 
     private async Task<ImmutableArray<PoolView>> ViewAsync(SourcePool[] pools, CancellationToken cancellationToken)
     {
-        var uses = (await store.ListAssignmentsAsync(cancellationToken)).ToLookup(
-            static use => use.Pool, static use => use.IsForForwards ? $"{use.Owner} (forwards)" : use.Owner);
         var (having, silent) = await nodes.AskAsync(pools, cancellationToken);
-        return
-        [
-            .. from pool in pools
-               let addresses = pool.Addresses.Select(one => new PoolAddressView(
-                   one.Address.ToString(), one.HeloName, [.. having[one.Address.ToString()]])).ToList()
-               select new PoolView(
-                   pool.Name, addresses, [.. uses[pool.Name].Take(UsersShownMax)], uses[pool.Name].Count(),
-                   ProblemOf(addresses, silent)),
-        ];
+        var views = ImmutableArray.CreateBuilder<PoolView>();
+        foreach (var pool in pools)
+        {
+            var addresses = pool.Addresses.Select(one => new PoolAddressView(
+                one.Address.ToString(), one.HeloName, [.. having[one.Address.ToString()]])).ToList();
+            var uses = await store.ListAssignmentsAsync(pool.Name, UsersShownMax, cancellationToken);
+            views.Add(new(
+                pool.Name, addresses,
+                [.. uses.Select(static use => use.IsForForwards ? $"{use.Owner} (forwards)" : use.Owner)],
+                await store.CountAssignmentsAsync(pool.Name, cancellationToken), ProblemOf(addresses, silent)));
+        }
+
+        return views.DrainToImmutable();
     }
 
     private string? ProblemOf(List<PoolAddressView> addresses, string[] silent)

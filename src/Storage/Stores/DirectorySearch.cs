@@ -99,17 +99,19 @@ internal sealed class DirectorySearch(ISqlEngine engine)
     {
         var query = new Query();
         var (traffic, id) = (query.Add((long)month), tenant is { } one ? query.Add(one.Value) : null);
-        var scope = id is null ? "< 0" : $"= 0 - {id}";
-        var sql = $"SELECT (SELECT count(*) FROM tenant{(id is null ? "" : $" WHERE id = {id}")}), "
-            + $"(SELECT count(*) FROM domain{(id is null ? "" : $" WHERE tenant = {id}")}), "
-            + $"{Total("users", scope)}, {Total("messages", scope)}, {Total("octets", scope)}, "
-            + Total("received", scope, traffic);
+        var sql = (id is null ? "SELECT tenants, domains"
+                : $"SELECT count(*), (SELECT count(*) FROM domain WHERE tenant = {id})")
+            + $", {Sum("users")}, {Sum("messages")}, {Sum("octets")}, {Sum("received", traffic)} "
+            + (id is null ? "FROM host_size" : $"FROM tenant WHERE id = {id}");
         var rows = await ListAsync(
             sql, query,
             static row => new DirectoryTotals(
                 row.Number(0), row.Number(1), row.Number(2), row.Number(3), row.Number(4), row.Number(5)),
             cancellationToken).ConfigureAwait(false);
         return rows[0];
+
+        string Sum(string column, string of = "0") => id is not null ? Total(column, $"= 0 - {id}", of)
+            : $"(SELECT CAST(coalesce(sum({column}), 0) AS bigint) FROM host_usage WHERE month = {of})";
     }
 
     /// <summary>Sums a column of the running totals, whose scope is a domain's id or a tenant's negative id.</summary>

@@ -30,13 +30,13 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
     public const int GrantsPerUserMax = 1000;
 
-    /// <summary>Matches the rows that assign a pool.</summary>
+    /// <summary>Matches the rows that assign a pool. It is the condition of their indexes.</summary>
     public const string NamesPool = "name IN ('pool', 'forwardPool')";
 
     private const string TenantsWithPool =
-        "SELECT tenant FROM tenant_sending WHERE name = 'pool' AND value <> $1 UNION ALL "
+        $"SELECT tenant FROM tenant_sending WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL "
         + "SELECT coalesce((SELECT tenant FROM domain d WHERE d.id = s.domain), 0) FROM domain_setting s "
-        + "WHERE name = 'pool' AND value <> $1";
+        + $"WHERE {NamesPool} AND name = 'pool' AND value <> $1";
 
     public static readonly ChangeNotice Notice = new(null, Limits: true);
 

@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Stores;
 
 /// <summary>An assignment of a pool.</summary>
 /// <param name="Owner">Such as "the host", "tenant acme" or "domain example.org".</param>
-internal sealed record PoolAssignment(string Pool, string Owner, bool IsForForwards);
+internal sealed record PoolAssignment(string Owner, bool IsForForwards);
 
 /// <summary>Stores the pools of source addresses. All nodes are notified of a change.</summary>
 internal sealed class SourcePoolStore(ISqlEngine engine)
@@ -15,11 +15,18 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     /// <summary>The limit for all pools together. Every node holds them in memory.</summary>
     public const int AddressesMax = 4096;
 
+    private const string OfTenants = $"FROM tenant_sending s WHERE s.{SendingStore.NamesPool} AND s.value = $1";
+
+    private const string OfDomains =
+        $"FROM domain_setting s JOIN domain d ON d.id = s.domain WHERE s.{SendingStore.NamesPool} AND s.value = $1";
+
+    private const string CountAssignments = $"SELECT (SELECT count(*) {OfTenants}) + (SELECT count(*) {OfDomains})";
+
     private const string ListAssignments =
-        "SELECT s.value, coalesce('tenant ' || t.name, 'the host') AS owner, s.name FROM tenant_sending s "
-        + $"LEFT JOIN tenant t ON t.id = s.tenant WHERE s.{SendingStore.NamesPool} UNION ALL "
-        + "SELECT s.value, 'domain ' || d.name, s.name FROM domain_setting s JOIN domain d ON d.id = s.domain "
-        + $"WHERE s.{SendingStore.NamesPool}";
+        "SELECT coalesce((SELECT 'tenant ' || name FROM tenant WHERE id = t.tenant), 'the host'), t.name "
+        + $"FROM (SELECT s.tenant, s.name {OfTenants} ORDER BY s.tenant LIMIT $2) t UNION ALL "
+        + $"SELECT * FROM (SELECT 'domain ' || d.name, s.name {OfDomains} ORDER BY s.domain LIMIT $2) d "
+        + "ORDER BY 1, 2 DESC LIMIT $2";
 
     public static async ValueTask<ImmutableArray<SourcePool>> ReadAllAsync(ISqlSession session)
     {
@@ -42,8 +49,17 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<SourcePool>> ListAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(ReadAllAsync, cancellationToken);
 
-    public ValueTask<ImmutableArray<PoolAssignment>> ListAssignmentsAsync(CancellationToken cancellationToken) =>
-        engine.ReadAsync(ListAssignmentsAsync, cancellationToken);
+    public ValueTask<ImmutableArray<PoolAssignment>> ListAssignmentsAsync(
+        string pool, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            ListAssignments,
+            static row => new PoolAssignment(row.Text(0), row.Text(1) == SendingSetting.ForwardPool.Name), pool,
+            (long)limit),
+        cancellationToken);
+
+    public async ValueTask<int> CountAssignmentsAsync(string pool, CancellationToken cancellationToken) =>
+        (int)(await engine.ReadAsync(session => session.NumberAsync(CountAssignments, pool), cancellationToken)
+            .ConfigureAwait(false) ?? 0);
 
     /// <summary>Adds a pool, or replaces its addresses.</summary>
     /// <returns>Conflict if all pools together would have too many addresses.</returns>
@@ -74,7 +90,7 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
         SendingStore.Notice,
         async session =>
         {
-            if ((await ListAssignmentsAsync(session).ConfigureAwait(false)).Any(use => use.Pool == pool))
+            if (await session.NumberAsync(CountAssignments, pool).ConfigureAwait(false) > 0)
             {
                 return DirectoryChange.Conflict;
             }
@@ -87,9 +103,4 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
                 .ConfigureAwait(false);
         },
         cancellationToken);
-
-    private static ValueTask<ImmutableArray<PoolAssignment>> ListAssignmentsAsync(ISqlSession session) =>
-        session.ListAsync(
-            $"SELECT * FROM ({ListAssignments}) assignment WHERE value <> '{SendingSetting.None}' ORDER BY 2, 3 DESC",
-            static row => new PoolAssignment(row.Text(0), row.Text(1), row.Text(2) == SendingSetting.ForwardPool.Name));
 }

@@ -15,7 +15,8 @@ internal static class LaterMigrations
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
-        "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
+        "DROP VIEW host_usage; DROP VIEW host_size; "
+        + "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
         + "DROP TRIGGER usage_of_collections; DROP TRIGGER usage_of_moved_collections; "
         + "DROP TRIGGER count_inserted_spool; DROP TRIGGER count_deleted_spool; "
         + "DROP TRIGGER count_inserted_trace_block; DROP TRIGGER count_deleted_trace_block; "
@@ -24,7 +25,8 @@ internal static class LaterMigrations
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers =
-        "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
+        "DROP VIEW host_usage, host_size; DROP TABLE merged_usage; DROP FUNCTION sum_merged_usage CASCADE; "
+        + "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
         + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
         + "DROP FUNCTION count_released_objects CASCADE; "
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "

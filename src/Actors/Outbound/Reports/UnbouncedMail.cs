@@ -48,7 +48,7 @@ internal sealed class UnbouncedMail(
                 if (await owners.FindAsync(id.Mailbox) is { } user)
                 {
                     // The address that led to the first user may be unknown to the others.
-                    var recipient = id == route.User ? row.Remote.ForwardedBy : null;
+                    var recipient = id == route.User ? row.Remote!.ForwardedBy : null;
                     kept.Add(ForMailbox(AsJunk(row), user, recipient ?? user.Address));
                 }
                 else

@@ -21,13 +21,18 @@ internal sealed class PoolCheck(DoctorContext context, IDnsLookup dns)
     public async Task<List<Finding>> RunAsync(StoreInspection? inspection, CancellationToken cancellationToken)
     {
         ImmutableArray<SourcePool> pools;
-        HashSet<string> assigned;
+        HashSet<string> assigned = [];
         try
         {
             var store = inspection is null ? null : new SourcePoolStore(inspection);
             pools = store is null ? [] : await store.ListAsync(cancellationToken);
-            assigned = pools.IsEmpty
-                ? [] : [.. (await store!.ListAssignmentsAsync(cancellationToken)).Select(static use => use.Pool)];
+            foreach (var pool in pools)
+            {
+                if (await store!.CountAssignmentsAsync(pool.Name, cancellationToken) > 0)
+                {
+                    assigned.Add(pool.Name);
+                }
+            }
         }
         catch (StoreUnavailableException e)
         {

@@ -1,0 +1,81 @@
+CREATE INDEX tenant_sending_pool ON tenant_sending (value, tenant, name) WHERE name IN ('pool', 'forwardPool');
+CREATE INDEX domain_setting_pool ON domain_setting (value, domain, name) WHERE name IN ('pool', 'forwardPool');
+
+CREATE TRIGGER count_inserted_rows AFTER INSERT ON tenant REFERENCING NEW TABLE AS changed
+    FOR EACH STATEMENT EXECUTE FUNCTION count_rows('1');
+CREATE TRIGGER count_deleted_rows AFTER DELETE ON tenant REFERENCING OLD TABLE AS changed
+    FOR EACH STATEMENT EXECUTE FUNCTION count_rows('-1');
+CREATE TRIGGER count_inserted_rows AFTER INSERT ON domain REFERENCING NEW TABLE AS changed
+    FOR EACH STATEMENT EXECUTE FUNCTION count_rows('1');
+CREATE TRIGGER count_deleted_rows AFTER DELETE ON domain REFERENCING OLD TABLE AS changed
+    FOR EACH STATEMENT EXECUTE FUNCTION count_rows('-1');
+
+-- The sum of all tenants' merged rows in usage_total. No commit of mail writes those rows, so none waits for this one.
+CREATE TABLE merged_usage (
+    month integer PRIMARY KEY,
+    users bigint NOT NULL,
+    messages bigint NOT NULL,
+    octets bigint NOT NULL,
+    received bigint NOT NULL
+) WITH (fillfactor = 10);
+
+CREATE FUNCTION sum_merged_usage() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO merged_usage AS m VALUES (
+        NEW.month, NEW.users - coalesce(OLD.users, 0),
+        NEW.messages - coalesce(OLD.messages, 0), NEW.octets - coalesce(OLD.octets, 0),
+        NEW.received - coalesce(OLD.received, 0))
+    ON CONFLICT (month) DO UPDATE SET users = m.users + EXCLUDED.users, messages = m.messages + EXCLUDED.messages,
+        octets = m.octets + EXCLUDED.octets, received = m.received + EXCLUDED.received;
+    RETURN NULL;
+END
+$$;
+
+-- A merged row is deleted only if it is empty or its month has expired, so deletions need no trigger.
+CREATE TRIGGER sum_merged_usage AFTER INSERT OR UPDATE ON usage_total
+    FOR EACH ROW WHEN (NEW.writer = 0 AND NEW.scope < 0) EXECUTE FUNCTION sum_merged_usage();
+
+INSERT INTO counter (name, scope, writer, total)
+SELECT 'tenant', 0, 0, count(*) FROM tenant UNION ALL SELECT 'domain', 0, 0, count(*) FROM domain;
+
+INSERT INTO merged_usage SELECT month, sum(users), sum(messages), sum(octets), sum(received) FROM usage_total
+WHERE writer = 0 AND scope < 0 GROUP BY month;
+
+-- The host's totals are the sums of these rows.
+CREATE VIEW host_usage AS
+SELECT month, users, messages, octets, received FROM merged_usage
+UNION ALL SELECT month, users, messages, octets, received FROM usage_total WHERE writer <> 0 AND scope < 0;
+
+CREATE VIEW host_size AS
+SELECT (SELECT coalesce(sum(total), 0)::bigint FROM counter WHERE name = 'tenant') AS tenants,
+    (SELECT coalesce(sum(total), 0)::bigint FROM counter WHERE name = 'domain') AS domains;
+
+-- By default, autovacuum waits until a fifth of a table is dead, and then has all of that to clean at once. A TOAST
+-- table follows the settings of its table. A table that an operator has tuned is left alone.
+-- A running autovacuum gives up its lock only after deadlock_timeout, which is one second by default.
+SET LOCAL lock_timeout = 1400;
+
+DO $$
+DECLARE
+    large record;
+BEGIN
+    FOR large IN
+        SELECT c.oid::regclass AS name, wanted.share
+        FROM (VALUES
+            ('message|message_cache|body_tail|(body|body_chunk|sealed_frame)_[0-9]+', 0.01),
+            ('tombstone|collection_item|text_part|indexed_text|trace_block|audit|loose_object', 0.02),
+            ('spool|quarantine|greylist|unreferenced|sieve_mark|folder|mailbox|usage_total|counter', 0.02)
+        ) AS wanted (names, share)
+        JOIN pg_class c ON c.relname ~ ('^(' || wanted.names || ')$') AND c.relkind = 'r'
+        JOIN pg_namespace n ON n.oid = c.relnamespace AND n.nspname = current_schema()
+        WHERE coalesce(c.reloptions::text, '') NOT LIKE '%autovacuum%'
+    LOOP
+        EXECUTE format(
+            'ALTER TABLE %1$s SET (autovacuum_vacuum_scale_factor = %2$s, autovacuum_vacuum_threshold = 1000, '
+            'autovacuum_vacuum_insert_scale_factor = %2$s, autovacuum_vacuum_insert_threshold = 10000, '
+            'autovacuum_vacuum_cost_limit = 1000)', large.name, large.share);
+    END LOOP;
+END
+$$;
+
+SET LOCAL lock_timeout = 1000;
