@@ -5,7 +5,7 @@
 #   ./test.sh --seeds N [--from S] | --seed S [--trace]
 #
 # Without options it runs the quick tier: unit tests, single-node integration tests, one kill -9 test and one
-# three-node test.
+# three-node test. Seeded histories then play a fifth of their seeds.
 #
 #   --full              run the quick tier, the analyzers and all slow groups
 #   --group GROUP       run only this slow group, or "quick" for the integration tests of the quick tier
@@ -65,7 +65,10 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ ${#suites[@]} -gt 0 ] || suites=("${projects[@]}" quick)
+if [ ${#suites[@]} -eq 0 ]; then
+  suites=("${projects[@]}" quick)
+  export MAILCLUSTER_TIER=quick MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-40}
+fi
 
 if [ ${#seeds[@]} -gt 0 ]; then
   [ -z "$build" ] || build_without_analyzers tests/Simulation -v q || exit 1

@@ -147,4 +147,5 @@ can_install() {
 }
 if can_install; then failed=$((failed + skipped)) skipped=0; fi
 echo "$passed $failed $skipped" >"$results.counts"
-echo "$suite: $passed passed, $failed failed, in $SECONDS s"
+cpu_seconds=$(($(sed 's/.*) //' /proc/$$/stat | awk '{ print $14 + $15 }') / $(getconf CLK_TCK))) # of its children
+echo "$suite: $passed passed, $failed failed, in $SECONDS s and $cpu_seconds CPU s"

@@ -6,7 +6,6 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Messages come back byte for byte, below the trace fields that the server prepends.</summary>
-[Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class BodyTests(ITestOutputHelper output)
 {

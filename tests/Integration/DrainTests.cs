@@ -5,7 +5,6 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A planned shutdown interrupts no client in the middle of a message (invariant I7).</summary>
-[Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class DrainTests
 {

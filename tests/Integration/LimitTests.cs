@@ -9,7 +9,6 @@ namespace MailCluster.Integration;
 /// <summary>
 /// Tests a listener's limits per client address, at each limit and one above it. PROXY headers simulate the addresses.
 /// </summary>
-[Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class LimitTests
 {

@@ -5,7 +5,6 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests concurrent POP3 sessions and unusual client behavior against the real program.</summary>
-[Collection(nameof(Alone))]
 [Trait("Group", "quick")]
 public sealed class Pop3SessionTests(ITestOutputHelper output)
 {

@@ -1,6 +1,7 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 
@@ -12,7 +13,7 @@ namespace MailCluster.Actors.Tests.Cluster;
 /// </summary>
 public sealed class ClusterMailHistoryTests
 {
-    private const int Seeds = 30;
+    private static readonly int Seeds = SeedCount.Of(30);
 
     private static readonly MailboxId[] Mailboxes = [Alice, Bob, Carol];
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;
@@ -9,7 +10,7 @@ public sealed class MembershipTests
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(20);
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 20)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, SeedCount.Of(20))];
 
     [Theory, MemberData(nameof(Seeds))]
     public void Three_nodes_join_and_share_all_shards(int seed)

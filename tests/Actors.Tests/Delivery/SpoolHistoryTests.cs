@@ -2,6 +2,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Tests.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 
@@ -15,7 +16,7 @@ namespace MailCluster.Actors.Tests.Delivery;
 [Trait("Requirement", "OXSMTP-EV-18")]
 public sealed class SpoolHistoryTests
 {
-    private const int Seeds = 150;
+    private static readonly int Seeds = SeedCount.Of(150);
     private const int ClientSteps = 12;
 
     private static readonly MailboxId[] Mailboxes = [Alice, Bob, Carol];

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Shared;
+using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Limits.LimitsRun;
 
@@ -14,7 +15,7 @@ namespace MailCluster.Actors.Tests.Limits;
 [Trait("Requirement", "OXSMTP-EV-08")]
 public sealed class LimitHistoryTests
 {
-    private const int Seeds = 100;
+    private static readonly int Seeds = SeedCount.Of(100);
 
     [Fact]
     public void Under_random_faults_no_source_exceeds_its_limits_and_no_permit_leaks()

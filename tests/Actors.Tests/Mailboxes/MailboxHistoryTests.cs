@@ -1,6 +1,7 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 
@@ -13,7 +14,7 @@ namespace MailCluster.Actors.Tests.Mailboxes;
 /// </summary>
 public sealed class MailboxHistoryTests
 {
-    private const int Seeds = 150;
+    private static readonly int Seeds = SeedCount.Of(150);
     private const int ClientSteps = 25;
 
     private static readonly MailboxId[] Mailboxes = [Alice, Bob, Carol];

@@ -4,6 +4,7 @@ using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 
@@ -12,7 +13,7 @@ namespace MailCluster.Actors.Tests.Mailboxes;
 /// <summary>Tests quotas, quota notices and retention, in virtual time.</summary>
 public sealed class QuotaTests
 {
-    private const int Seeds = 100;
+    private static readonly int Seeds = SeedCount.Of(100);
     private const int Threshold = 8_000;
 
     private static readonly MailboxLimits Limits = new(Threshold * 2, 50, null);

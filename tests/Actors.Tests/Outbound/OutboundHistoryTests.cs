@@ -1,5 +1,6 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Outbound;
@@ -10,7 +11,7 @@ namespace MailCluster.Actors.Tests.Outbound;
 /// </summary>
 public sealed class OutboundHistoryTests
 {
-    private const int Seeds = 60;
+    private static readonly int Seeds = SeedCount.Of(60);
     private const int Messages = 25;
 
     private static readonly string[] Domains = ["a.test", "b.test", "c.test"];

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
@@ -11,7 +12,7 @@ namespace MailCluster.Actors.Tests.Limits.Cluster;
 [Trait("Requirement", "OXSMTP-EV-16")]
 public sealed class LimitsFaultTests
 {
-    private const int Seeds = 25;
+    private static readonly int Seeds = SeedCount.Of(25);
     private const int PlantedSeeds = 25;
 
     [Fact]
