@@ -21,7 +21,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     /// How long startup waits for all shards to have owners. After that the node serves anyway, and clients may get
     /// temporary failures.
     /// </summary>
-    private static readonly TimeSpan HomesPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OwnerTimeout = TimeSpan.FromSeconds(10);
 
     private readonly PostgresClusterStore _store;
     private readonly NodeIdentity _identity;
@@ -61,7 +61,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         get
         {
             // This is read for every message, so the list is cached until the table is read again.
-            var nodes = Member.Homes.Table?.Nodes ?? [];
+            var nodes = Member.Owners.Table?.Nodes ?? [];
             var known = Volatile.Read(ref _names);
             if (known is null || known.Of != nodes)
             {
@@ -106,7 +106,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     private bool IsLeftBehind => Member.IsGivenUp || Links.Status.Any(static link => link.HasDropped);
 
     private IEnumerable<NodeRow> Others =>
-        Member.Homes.Table?.Nodes.Where(node => node.State != NodeState.Down) ?? [];
+        Member.Owners.Table?.Nodes.Where(node => node.State != NodeState.Down) ?? [];
 
     /// <summary>
     /// Opens the database, registers the node and starts its lease. It serves no shards or clients yet.
@@ -170,10 +170,10 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         var node = new NodeSetup(_time, loggers, new ActorsMetrics(meters));
         var address = new ClusterAddress(
             _options.Endpoint, _options.AdvertisedAddress, _options.Links.Tls is not null);
-        var place = new ClusterPlace(address, _identity, node, entities);
+        var identity = new ClusterIdentity(address, _identity, node, entities);
         try
         {
-            await Member.StartAsync(new ClusterSystems(place, Links), residents, Mail).ConfigureAwait(false);
+            await Member.StartAsync(new ClusterSystems(identity, Links), residents, Mail).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
@@ -183,8 +183,8 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         }
 
         var since = _time.GetTimestamp();
-        while ((Member.Membership != NodeMembership.Member || !KnowsHomes())
-            && _time.GetElapsedTime(since) < HomesPatience)
+        while ((Member.Membership != NodeMembership.Member || !KnowsOwners())
+            && _time.GetElapsedTime(since) < OwnerTimeout)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(20), _time, cancellationToken);
         }
@@ -209,8 +209,8 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         await _store.DisposeAsync();
     }
 
-    private bool KnowsHomes() => Links.Region is not null && Member.Homes.Table is { } table && table.Shards.All(
-        shard => Member.Homes.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
+    private bool KnowsOwners() => Links.Region is not null && Member.Owners.Table is { } table && table.Shards.All(
+        shard => Member.Owners.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
 
     private sealed record KnownNames(ImmutableArray<NodeRow> Of, ImmutableArray<string> Names);
 }

@@ -13,10 +13,10 @@ internal static class ClusterServices
     public static void AddCluster(this IServiceCollection services, ClusterNode cluster)
     {
         services.AddSingleton(cluster).AddSingleton<IShardDrain>(cluster);
-        services.AddSingleton<IShardHomes>(cluster.Member.Homes);
+        services.AddSingleton<IShardHomes>(cluster.Member.Owners);
         services.AddSingleton<AskMetrics>().AddSingleton<MaildropMetrics>();
         services.AddSingleton(provider => new EntityRelay(
-            provider.GetRequiredService<ActorSystem>(), cluster.Member.Homes, cluster.Links, new RelayOptions(),
+            provider.GetRequiredService<ActorSystem>(), cluster.Member.Owners, cluster.Links, new RelayOptions(),
             provider.GetRequiredService<AskMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
         services.AddSingleton(provider => new ShardActors(provider.GetRequiredService<ActorSystem>())
         {

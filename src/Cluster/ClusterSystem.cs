@@ -15,11 +15,11 @@ internal sealed class ClusterSystem : IClusterSystem
 {
     private static readonly TimeSpan s_longestEnd = TimeSpan.FromSeconds(10);
 
-    private readonly MemberDependencies _parts;
+    private readonly MemberDependencies _dependencies;
     private readonly NodeLease _lease;
     private readonly NodeLinks _links;
-    private readonly ShardOwners _homes;
-    private readonly ClusterPlace _place;
+    private readonly ShardOwners _owners;
+    private readonly ClusterIdentity _identity;
     private readonly ShardClaims _claims;
     private readonly ActorSystem _system;
     private readonly Akka.Cluster.Cluster _cluster;
@@ -28,36 +28,37 @@ internal sealed class ClusterSystem : IClusterSystem
     private readonly long[] _wokenAt = new long[ShardGroup.Count];
     private IActorRef _region = ActorRefs.Nobody;
     private volatile ImmutableHashSet<Address> _draining = [];
-    private long _saidMissing;
+    private long _reportedMissing;
     private int _memberCount;
     private volatile bool _hasJoined;
 
     private ClusterSystem(
-        MemberDependencies parts, NodeLease lease, ShardOwners homes, ClusterPlace place, NodeLinks links)
+        MemberDependencies dependencies, NodeLease lease, ShardOwners owners, ClusterIdentity identity, NodeLinks links)
     {
-        _parts = parts;
+        _dependencies = dependencies;
         _links = links;
         _lease = lease;
-        _homes = homes;
-        _place = place;
-        _claims = new(parts, lease, homes);
+        _owners = owners;
+        _identity = identity;
+        _claims = new(dependencies, lease, owners);
         _system = NodeActors.Create(
-            ClusterAddress.System, place.Node,
-            ClusterSettings.Of(lease.Self, parts.Options.LeaseDuration, place.Address),
-            [new ClusterSetup(_claims), .. links.Setups(place.Entities.Relay!, place.Identity.Cluster)]);
+            ClusterAddress.System, identity.Node,
+            ClusterSettings.Of(lease.Self, dependencies.Options.LeaseDuration, identity.Address),
+            [new ClusterSetup(_claims), .. links.Setups(identity.Entities.Relay!, identity.Identity.Cluster)]);
         _cluster = Akka.Cluster.Cluster.Get(_system);
         _guard = new ShutdownGuard(_system);
     }
 
     public static async Task<ClusterSystem> StartAsync(
-        MemberDependencies parts, NodeLease lease, ShardOwners homes, ClusterPlace place, NodeLinks links)
+        MemberDependencies dependencies, NodeLease lease, ShardOwners owners, ClusterIdentity identity, NodeLinks links)
     {
         // Akka blocks the creating thread until its port is open.
-        var made = await Task.Run(() => new ClusterSystem(parts, lease, homes, place, links)).ConfigureAwait(false);
+        var made =
+            await Task.Run(() => new ClusterSystem(dependencies, lease, owners, identity, links)).ConfigureAwait(false);
         made._region = await MailRegion.StartAsync(
-            made._system, place.Entities, made._claims, address => made._draining.Contains(address))
+            made._system, identity.Entities, made._claims, address => made._draining.Contains(address))
             .ConfigureAwait(false);
-        links.Join(place.Identity with { Self = lease.Self }, made._system, place.Entities.Relay!);
+        links.Join(identity.Identity with { Self = lease.Self }, made._system, identity.Entities.Relay!);
         return made;
     }
 
@@ -67,16 +68,17 @@ internal sealed class ClusterSystem : IClusterSystem
     /// </summary>
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
-        var since = _parts.Time.GetTimestamp();
+        var since = _dependencies.Time.GetTimestamp();
         while (!await TryJoinAsync(since, cancellationToken).ConfigureAwait(false))
         {
-            await Task.Delay(_parts.Options.RetryAfter, _parts.Time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_dependencies.Options.RetryAfter, _dependencies.Time, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         _hasJoined = true;
         _links.Region = _region;
         _system.Scheduler.Advanced.ScheduleRepeatedly(
-            _parts.Options.RetryAfter, _parts.Options.RetryAfter, WakeAfterRemoval);
+            _dependencies.Options.RetryAfter, _dependencies.Options.RetryAfter, WakeAfterRemoval);
     }
 
     /// <summary>Passes a freshly read cluster table to Akka's shard placement and downing.</summary>
@@ -85,7 +87,7 @@ internal sealed class ClusterSystem : IClusterSystem
         _draining =
         [
             .. table.Nodes.Where(node => node.State == NodeState.Draining)
-                .Select(node => ClusterAddress.Of(node.Address, _place.Address.IsTls)).OfType<Address>(),
+                .Select(node => ClusterAddress.Of(node.Address, _identity.Address.IsTls)).OfType<Address>(),
         ];
         _claims.Settle(contradicted);
         if (_lease.IsGood)
@@ -107,29 +109,29 @@ internal sealed class ClusterSystem : IClusterSystem
     public async Task EndAsync(bool isPlanned)
     {
         _links.Region = null;
-        _place.Entities.Relay!.RegionStopped();
+        _identity.Entities.Relay!.RegionStopped();
         try
         {
             if (isPlanned && _hasJoined && _cluster.State.Members.Count > 1)
             {
                 _guard.Release();
                 await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance)
-                    .WaitAsync(s_longestEnd, _parts.Time).ConfigureAwait(false);
+                    .WaitAsync(s_longestEnd, _dependencies.Time).ConfigureAwait(false);
             }
 
-            await _system.Terminate().WaitAsync(s_longestEnd, _parts.Time).ConfigureAwait(false);
+            await _system.Terminate().WaitAsync(s_longestEnd, _dependencies.Time).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
-            ClusterLog.Fault(_parts.Log, failure);
-            await _system.Terminate().WaitAsync(s_longestEnd, _parts.Time)
+            ClusterLog.Fault(_dependencies.Log, failure);
+            await _system.Terminate().WaitAsync(s_longestEnd, _dependencies.Time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private async Task<bool> TryJoinAsync(long since, CancellationToken cancellationToken)
     {
-        if (_homes.Table is not { } table || !_lease.IsGood)
+        if (_owners.Table is not { } table || !_lease.IsGood)
         {
             return false;
         }
@@ -146,20 +148,20 @@ internal sealed class ClusterSystem : IClusterSystem
 
         // Do not wait for a node that was just killed: it still has a lease, but has stopped renewing it.
         var missing = members.Where(
-            node => node.LeaseLeft > _parts.Options.LeaseDuration / 2 && !_links.IsUp(node.Peer)).ToList();
+            node => node.LeaseLeft > _dependencies.Options.LeaseDuration / 2 && !_links.IsUp(node.Peer)).ToList();
         if (missing.Count > 0)
         {
             Missing(missing, since);
             return false;
         }
 
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(_parts.Options.LeaseDuration * 2);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(_dependencies.Options.LeaseDuration * 2);
         try
         {
             await _cluster.JoinSeedNodesAsync(
-                members.Select(node => ClusterAddress.Of(node.Address, _place.Address.IsTls)).OfType<Address>(),
-                patience.Token).ConfigureAwait(false);
+                members.Select(node => ClusterAddress.Of(node.Address, _identity.Address.IsTls)).OfType<Address>(),
+                timeout.Token).ConfigureAwait(false);
             return true;
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested && !_cluster.IsTerminated
@@ -174,19 +176,19 @@ internal sealed class ClusterSystem : IClusterSystem
     {
         try
         {
-            using var patience = _parts.Patience();
-            if (!await _parts.Store.FoundAsync(_lease.Self, patience.Token).ConfigureAwait(false))
+            using var timeout = _dependencies.Timeout();
+            if (!await _dependencies.Store.FoundAsync(_lease.Self, timeout.Token).ConfigureAwait(false))
             {
                 return false;
             }
         }
         catch (Exception failure)
         {
-            ClusterLog.JoinFailed(_parts.Log, failure.Message);
+            ClusterLog.JoinFailed(_dependencies.Log, failure.Message);
             return false;
         }
 
-        ClusterLog.Founds(_parts.Log);
+        ClusterLog.Founds(_dependencies.Log);
         await _cluster.JoinAsync(_cluster.SelfAddress, cancellationToken).ConfigureAwait(false);
         return true;
     }
@@ -194,12 +196,13 @@ internal sealed class ClusterSystem : IClusterSystem
     /// <summary>Periodically logs the nodes that have no link yet. The links log their own reasons.</summary>
     private void Missing(List<NodeRow> missing, long since)
     {
-        var from = _saidMissing == 0 ? since : _saidMissing;
-        if (_parts.Time.GetElapsedTime(from) > _parts.Options.LeaseDuration * (_saidMissing == 0 ? 1 : 10))
+        var from = _reportedMissing == 0 ? since : _reportedMissing;
+        if (_dependencies.Time.GetElapsedTime(
+            from) > _dependencies.Options.LeaseDuration * (_reportedMissing == 0 ? 1 : 10))
         {
-            _saidMissing = _parts.Time.GetTimestamp();
+            _reportedMissing = _dependencies.Time.GetTimestamp();
             ClusterLog.JoinWaits(
-                _parts.Log, string.Join(", ", missing.Select(node => $"{node.Name} ({node.Address})")));
+                _dependencies.Log, string.Join(", ", missing.Select(node => $"{node.Name} ({node.Address})")));
         }
     }
 
@@ -222,17 +225,17 @@ internal sealed class ClusterSystem : IClusterSystem
     /// </summary>
     private void Wake()
     {
-        if (!_hasJoined || !_lease.IsGood || _homes.Table is not { } table)
+        if (!_hasJoined || !_lease.IsGood || _owners.Table is not { } table)
         {
             return;
         }
 
-        var now = _parts.Time.GetTimestamp();
+        var now = _dependencies.Time.GetTimestamp();
         foreach (var group in table.Shards.Where(static row => row.Owner is null)
             .Select(static row => ShardGroup.Of(row.Shard)).Distinct())
         {
             ref var last = ref _wokenAt[group.Number];
-            if (last == 0 || _parts.Time.GetElapsedTime(last) > _parts.Options.PollEvery)
+            if (last == 0 || _dependencies.Time.GetElapsedTime(last) > _dependencies.Options.PollEvery)
             {
                 last = now;
                 _region.Tell(MailRegion.Start(group));

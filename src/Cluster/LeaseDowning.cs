@@ -13,12 +13,12 @@ internal sealed class LeaseDowning : ReceiveActor
 {
     public LeaseDowning(Akka.Cluster.Cluster cluster, NodeSetup node)
     {
-        var told = new HashSet<UniqueAddress>();
+        var notified = new HashSet<UniqueAddress>();
         var log = node.Loggers.CreateLogger("MailCluster.Cluster");
         Receive<ClusterTable>(table =>
         {
             var state = cluster.State;
-            told.RemoveWhere(address => state.Members.All(member => member.UniqueAddress != address));
+            notified.RemoveWhere(address => state.Members.All(member => member.UniqueAddress != address));
             foreach (var member in state.Members)
             {
                 if (member.UniqueAddress == cluster.SelfUniqueAddress || member.Status == MemberStatus.Down
@@ -34,7 +34,7 @@ internal sealed class LeaseDowning : ReceiveActor
                     continue;
                 }
 
-                if (told.Add(member.UniqueAddress))
+                if (notified.Add(member.UniqueAddress))
                 {
                     ClusterLog.Downed(log, peer.Id.Value, peer.Incarnation.Value);
                 }

@@ -14,7 +14,7 @@ internal sealed class LinkError(LinkDependencies around)
     /// <summary>The last error, or null if there is none.</summary>
     public string? Text { get; private set; }
 
-    public void Say(NodeRow row, LinkFault fault, string detail)
+    public void Describe(NodeRow row, LinkFault fault, string detail)
     {
         around.Metrics.DialFailed(fault);
         Text = $"{LinkFaults.TextOf(fault)} ({detail})";

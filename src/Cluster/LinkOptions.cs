@@ -25,10 +25,10 @@ internal sealed record LinkOptions
     /// <summary>Returns options whose intervals and timeouts suit the given lease duration.</summary>
     public static LinkOptions For(TimeSpan lease) => new()
     {
-        HelloInterval = Least(lease / 10, TimeSpan.FromSeconds(1)),
+        HelloInterval = Min(lease / 10, TimeSpan.FromSeconds(1)),
     };
 
-    private static TimeSpan Least(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 }
 
 /// <param name="CertificateFile">

@@ -19,7 +19,7 @@ internal sealed class LinkTable
         _status.TryGetValue(peer.Id, out var status) && status.Peer == peer && status.UpSince is not null;
 
     /// <summary>Stores a link's status. Ignores peers that are no longer expected.</summary>
-    public void Say(LinkStatus status)
+    public void SetStatus(LinkStatus status)
     {
         lock (_writing)
         {

@@ -157,7 +157,7 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
         }
         else if (!peer!.IsUp)
         {
-            peer.IsHeard = true;
+            peer.HasReachedUs = true;
             Introduce(peer);
         }
     }
@@ -191,12 +191,12 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
             return;
         }
 
-        if (peer.IsHeard)
+        if (peer.HasReachedUs)
         {
             around.Metrics.AddressUnreachable();
         }
 
-        peer.IsHeard = false;
+        peer.HasReachedUs = false;
         peer.Failed(
             around.Handshakes.TakeFault(peer.Address!) ?? LinkFault.Unreachable, Causes.Innermost(cause));
     }

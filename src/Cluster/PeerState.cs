@@ -21,7 +21,7 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
     public bool IsUp => _upSince is not null;
 
     /// <summary>True if the peer has reached this node since the last failed attempt to connect to it.</summary>
-    public bool IsHeard { get; set; }
+    public bool HasReachedUs { get; set; }
 
     public void Up(int wireVersion)
     {
@@ -41,7 +41,7 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
             return;
         }
 
-        (_upSince, _wireVersion, _hasDropped, IsHeard) = (null, 0, hasDropped, false);
+        (_upSince, _wireVersion, _hasDropped, HasReachedUs) = (null, 0, hasDropped, false);
         around.Metrics.Down(end);
         _error.Ended(end);
         LinkLog.Down(
@@ -59,10 +59,10 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
 
     public void Failed(LinkFault fault, string detail)
     {
-        _error.Say(Row, fault, detail);
+        _error.Describe(Row, fault, detail);
         Publish();
     }
 
     public void Publish() =>
-        around.Table.Say(new(Row.Peer, Row.Name, Row.Address, _upSince, _wireVersion, _hasDropped, _error.Text));
+        around.Table.SetStatus(new(Row.Peer, Row.Name, Row.Address, _upSince, _wireVersion, _hasDropped, _error.Text));
 }

@@ -20,14 +20,14 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
     // The lease name ends in the group number, as in "mailcluster-shard-mail-17".
     private readonly ShardGroup _group = new(int.Parse(
         settings.LeaseName.AsSpan(settings.LeaseName.LastIndexOf('-') + 1), CultureInfo.InvariantCulture));
-    private volatile LeaseRequest _wish = new();
+    private volatile LeaseRequest _request = new();
 
     public override Task<bool> Acquire() => Acquire(static _ => { });
 
     public override async Task<bool> Acquire(Action<Exception>? leaseLostCallback)
     {
-        var wish = _wish = new();
-        if (!await _claims.TakeAsync(_group, leaseLostCallback, () => !wish.IsOver).ConfigureAwait(false))
+        var request = _request = new();
+        if (!await _claims.TakeAsync(_group, leaseLostCallback, () => !request.IsOver).ConfigureAwait(false))
         {
             return false;
         }
@@ -42,7 +42,7 @@ public sealed class ShardLease(LeaseSettings settings, ActorSystem system) : Lea
     /// </remarks>
     public override Task<bool> Release()
     {
-        _wish.IsOver = true;
+        _request.IsOver = true;
         End();
         return Task.FromResult(true);
     }

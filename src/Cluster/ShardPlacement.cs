@@ -20,14 +20,14 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
     /// <summary>Shard groups moved at a time when rebalancing, so that a new node takes its share quickly.</summary>
     private const int BalancedAtOnce = 16;
 
-    private readonly IShardAllocationStrategy _least =
+    private readonly IShardAllocationStrategy _min =
         ShardAllocationStrategy.LeastShardAllocationStrategy(BalancedAtOnce, 1.0);
     private Address _self = Address.AllSystems;
 
     public void Start(ActorSystem system)
     {
         _self = Akka.Cluster.Cluster.Get(system).SelfAddress;
-        (_least as IActorSystemDependentAllocationStrategy)?.Start(system);
+        (_min as IActorSystemDependentAllocationStrategy)?.Start(system);
     }
 
     /// <remarks>
@@ -37,7 +37,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
     public Task<IActorRef> AllocateShard(
         IActorRef requester, string shardId,
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations) =>
-        _least.AllocateShard(requester, shardId, Staying(currentShardAllocations));
+        _min.AllocateShard(requester, shardId, Staying(currentShardAllocations));
 
     public Task<IImmutableSet<string>> Rebalance(
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
@@ -51,7 +51,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
                 .Take(Math.Max(0, DrainedAtOnce - rebalanceInProgress.Count)).ToImmutableHashSet();
         return leaving.Count > 0 || rebalanceInProgress.Count > 0
             ? Task.FromResult<IImmutableSet<string>>(leaving)
-            : _least.Rebalance(staying, rebalanceInProgress);
+            : _min.Rebalance(staying, rebalanceInProgress);
     }
 
     /// <summary>Returns the regions that are not draining, or all regions if every one is draining.</summary>

@@ -17,38 +17,38 @@ public sealed partial class ThrottledLogger : ReceiveActor, IRequiresMessageQueu
     private readonly ILogger _log = NodeSetup.Of(Context.System).Loggers.CreateLogger("Akka");
 
     /// <summary>When each kind of event was last logged. Bounded by the number of log statements in Akka.</summary>
-    private readonly Dictionary<(Type?, string), long> _said = [];
+    private readonly Dictionary<(Type?, string), long> _loggedAt = [];
 
     public ThrottledLogger()
     {
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(said =>
+        Receive<LogEvent>(logEvent =>
         {
-            var level = IsDue(said) ? LevelOf(said) : Microsoft.Extensions.Logging.LogLevel.Debug;
+            var level = IsDue(logEvent) ? LevelOf(logEvent) : Microsoft.Extensions.Logging.LogLevel.Debug;
             if (_log.IsEnabled(level))
             {
-                Write(_log, level, said.LogSource, said.Message, said.Cause);
+                Write(_log, level, logEvent.LogSource, logEvent.Message, logEvent.Cause);
             }
         });
     }
 
-    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent said) => said.LogLevel() switch
+    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent logEvent) => logEvent.LogLevel() switch
     {
         Akka.Event.LogLevel.ErrorLevel => Microsoft.Extensions.Logging.LogLevel.Error,
         Akka.Event.LogLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,
         _ => Microsoft.Extensions.Logging.LogLevel.Debug,
     };
 
-    private bool IsDue(LogEvent said)
+    private bool IsDue(LogEvent logEvent)
     {
-        var kind = (said.LogClass, (said.Message as LogMessage)?.Format ?? "");
+        var kind = (logEvent.LogClass, (logEvent.Message as LogMessage)?.Format ?? "");
         var now = _time.GetTimestamp();
-        if (_said.TryGetValue(kind, out var last) && _time.GetElapsedTime(last, now) < s_again)
+        if (_loggedAt.TryGetValue(kind, out var last) && _time.GetElapsedTime(last, now) < s_again)
         {
             return false;
         }
 
-        _said[kind] = now;
+        _loggedAt[kind] = now;
         return true;
     }
 

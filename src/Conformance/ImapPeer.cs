@@ -6,14 +6,14 @@ namespace MailCluster.Conformance;
 /// <param name="Before">The preceding lines, including literals.</param>
 internal sealed record ImapAnswer(string Status, string Text, IReadOnlyList<string> Before)
 {
-    private const int ShownMost = 60;
+    private const int ShownMax = 60;
 
     public bool IsOk => Status == "OK";
 
     /// <summary>Returns true if a preceding line contains the text, ignoring case.</summary>
-    public bool Says(string text) => Before.Any(line => line.Contains(text, StringComparison.OrdinalIgnoreCase));
+    public bool HasLineWith(string text) => Before.Any(line => line.Contains(text, StringComparison.OrdinalIgnoreCase));
 
-    public override string ToString() => Text.Length <= ShownMost ? Text : Text[..(ShownMost - 3)] + "...";
+    public override string ToString() => Text.Length <= ShownMax ? Text : Text[..(ShownMax - 3)] + "...";
 }
 
 /// <summary>An IMAP session with the server under test.</summary>

@@ -47,11 +47,12 @@ internal static class ImapProbes
         checks.Must(
             peer.Greeting.First.StartsWith("* OK", StringComparison.Ordinal), $"greeting: {peer.Greeting}");
         var capability = await peer.AskAsync("CAPABILITY");
-        checks.Must(capability.IsOk && capability.Says("IMAP4rev1"), $"CAPABILITY: {capability}");
+        checks.Must(capability.IsOk && capability.HasLineWith("IMAP4rev1"), $"CAPABILITY: {capability}");
         await peer.AppendAsync(Message(Mixed), "(\\Seen) ");
         var select = await peer.AskAsync("SELECT INBOX");
         checks.Must(
-            select.IsOk && select.Says("* FLAGS (") && select.Says(" EXISTS") && select.Says("[UIDVALIDITY "),
+            select.IsOk && select.HasLineWith("* FLAGS (") && select.HasLineWith(" EXISTS")
+                && select.HasLineWith("[UIDVALIDITY "),
             $"SELECT: {select}");
         var uid = await FindAsync(peer);
         foreach (var command in new[]
@@ -70,7 +71,7 @@ internal static class ImapProbes
         var closed = await peer.AskAsync("FETCH 1 FLAGS");
         checks.Must(closed.Status is "BAD" or "NO", $"FETCH without a mailbox: {closed}");
         var logout = await peer.AskAsync("LOGOUT");
-        checks.Must(logout.IsOk && logout.Says("* BYE"), $"LOGOUT: {logout}");
+        checks.Must(logout.IsOk && logout.HasLineWith("* BYE"), $"LOGOUT: {logout}");
         return checks.Finding();
     }
 
@@ -99,7 +100,8 @@ internal static class ImapProbes
         var checks = new Checks();
         await using var peer = await visit.LoggedInImapAsync();
         var capability = await peer.AskAsync("CAPABILITY");
-        checks.Must(capability.Says(" LITERAL+"), capability.Says(" LITERAL+") ? "LITERAL+" : "no LITERAL+");
+        checks.Must(
+            capability.HasLineWith(" LITERAL+"), capability.HasLineWith(" LITERAL+") ? "LITERAL+" : "no LITERAL+");
         var answer = await peer.AskAsync("STATUS {5+}\r\nINBOX (MESSAGES)");
         checks.Must(answer.IsOk, $"non-synchronizing literal: {answer}");
         answer = await peer.AskAsync("STATUS {5}");
@@ -143,7 +145,7 @@ internal static class ImapProbes
         await using var peer = await visit.LoggedInImapAsync();
         var answer = await peer.AskAsync("NAMESPACE");
         var seen = $"NAMESPACE: {string.Join(", ", answer.Before)} {answer}";
-        return answer.IsOk && answer.Says("* NAMESPACE ((") ? Finding.Pass(seen) : Finding.Fail(seen);
+        return answer.IsOk && answer.HasLineWith("* NAMESPACE ((") ? Finding.Pass(seen) : Finding.Fail(seen);
     }
 
     /// <summary>
@@ -157,7 +159,7 @@ internal static class ImapProbes
         await peer.AskAsync("SELECT INBOX");
         var uid = await FindAsync(peer);
         var flags = await peer.AskAsync($"UID FETCH {uid} FLAGS");
-        checks.Must(flags.Says("$MDNSent"), flags.Says("$MDNSent") ? "kept by APPEND" : "lost by APPEND");
+        checks.Must(flags.HasLineWith("$MDNSent"), flags.HasLineWith("$MDNSent") ? "kept by APPEND" : "lost by APPEND");
         var removed = await peer.AskAsync($"UID STORE {uid} -FLAGS ($MDNSent)");
         checks.Must(removed.IsOk, $"keyword removed: {removed}");
         await RemoveAsync(peer, uid);

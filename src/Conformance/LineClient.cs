@@ -18,9 +18,9 @@ internal sealed class LineClient : IAsyncDisposable
     private const int BufferSize = 64 * 1024;
 
     private readonly Socket _socket;
-    private readonly Place _place;
+    private readonly TargetEndpoint _endpoint;
     private readonly TimeProvider _time;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private readonly CancellationToken _stop;
     private readonly byte[] _buffer = new byte[BufferSize];
 
@@ -33,12 +33,13 @@ internal sealed class LineClient : IAsyncDisposable
     private int _start;
     private int _end;
 
-    private LineClient(Socket socket, Place place, TimeProvider time, TimeSpan patience, CancellationToken stop)
+    private LineClient(
+        Socket socket, TargetEndpoint endpoint, TimeProvider time, TimeSpan timeout, CancellationToken stop)
     {
         _socket = socket;
-        _place = place;
+        _endpoint = endpoint;
         _time = time;
-        _patience = patience;
+        _timeout = timeout;
         _stop = stop;
         _stream = new NetworkStream(socket, ownsSocket: true);
         Sent = time.GetTimestamp();
@@ -54,13 +55,13 @@ internal sealed class LineClient : IAsyncDisposable
     /// <param name="source">The local address to bind to, or null to let the system choose.</param>
     /// <exception cref="UnreachableTargetException">The connection was refused or timed out.</exception>
     public static async Task<LineClient> ConnectAsync(
-        Place place, IPAddress? source, TimeProvider time, TimeSpan patience, CancellationToken stop)
+        TargetEndpoint endpoint, IPAddress? source, TimeProvider time, TimeSpan timeout, CancellationToken stop)
     {
         var asked = time.GetTimestamp();
         Socket? socket = null;
         try
         {
-            var addresses = await Dns.GetHostAddressesAsync(place.Host, stop);
+            var addresses = await Dns.GetHostAddressesAsync(endpoint.Host, stop);
             var address = addresses.FirstOrDefault(found => found.AddressFamily == AddressFamily.InterNetwork)
                 ?? addresses[0];
             socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -69,14 +70,14 @@ internal sealed class LineClient : IAsyncDisposable
                 socket.Bind(new IPEndPoint(source, 0));
             }
 
-            await socket.ConnectAsync(new IPEndPoint(address, place.Port), stop).AsTask()
-                .WaitAsync(patience, time, stop);
-            return new LineClient(socket, place, time, patience, stop) { Sent = asked };
+            await socket.ConnectAsync(new IPEndPoint(address, endpoint.Port), stop).AsTask()
+                .WaitAsync(timeout, time, stop);
+            return new LineClient(socket, endpoint, time, timeout, stop) { Sent = asked };
         }
         catch (Exception failure) when (failure is SocketException or TimeoutException)
         {
             socket?.Dispose();
-            throw new UnreachableTargetException(place, failure.Message);
+            throw new UnreachableTargetException(endpoint, failure.Message);
         }
     }
 
@@ -95,13 +96,13 @@ internal sealed class LineClient : IAsyncDisposable
     {
         var options = new SslClientAuthenticationOptions
         {
-            TargetHost = _place.Host,
+            TargetHost = _endpoint.Host,
             RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
         };
         var tls = new SslStream(_stream);
         try
         {
-            await tls.AuthenticateAsClientAsync(options, _stop).WaitAsync(_patience, _time, _stop);
+            await tls.AuthenticateAsClientAsync(options, _stop).WaitAsync(_timeout, _time, _stop);
         }
         catch (Exception failure) when (failure is AuthenticationException or IOException or TimeoutException)
         {
@@ -125,7 +126,7 @@ internal sealed class LineClient : IAsyncDisposable
 
         try
         {
-            await _stream.WriteAsync(octets, _stop).AsTask().WaitAsync(_patience, _time, _stop);
+            await _stream.WriteAsync(octets, _stop).AsTask().WaitAsync(_timeout, _time, _stop);
         }
         catch (Exception failure) when (failure is IOException or TimeoutException)
         {
@@ -136,7 +137,7 @@ internal sealed class LineClient : IAsyncDisposable
     public Task SendAsync(string text) => SendAsync(Encoding.Latin1.GetBytes(text));
 
     /// <summary>Reads one SMTP reply, which may have several lines (RFC 5321 §4.2.1).</summary>
-    public Task<Reply> ReadSmtpAsync() => ReadSmtpAsync(_patience);
+    public Task<Reply> ReadSmtpAsync() => ReadSmtpAsync(_timeout);
 
     /// <param name="within">The timeout, measured from the last send.</param>
     public async Task<Reply> ReadSmtpAsync(TimeSpan within)
@@ -160,7 +161,7 @@ internal sealed class LineClient : IAsyncDisposable
     }
 
     /// <summary>Reads a single line as a reply.</summary>
-    public Task<Reply> ReadSingleAsync() => ReadSingleAsync(_patience);
+    public Task<Reply> ReadSingleAsync() => ReadSingleAsync(_timeout);
 
     public async Task<Reply> ReadSingleAsync(TimeSpan within)
     {
@@ -214,7 +215,7 @@ internal sealed class LineClient : IAsyncDisposable
         }
     }
 
-    public Task<bool> ClosesAsync() => ClosesAsync(_time.GetElapsedTime(Sent) + _patience);
+    public Task<bool> ClosesAsync() => ClosesAsync(_time.GetElapsedTime(Sent) + _timeout);
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
 

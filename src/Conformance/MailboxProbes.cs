@@ -60,7 +60,7 @@ internal static class MailboxProbes
 
             await peer.AskAsync("QUIT");
             await peer.DisposeAsync();
-            if (visit.Time.GetElapsedTime(start) > visit.Target.Patience)
+            if (visit.Time.GetElapsedTime(start) > visit.Target.Timeout)
             {
                 throw new ProbeStoppedException(
                     Finding.Fail("mail to --recipient does not appear in the mailbox of --user"));

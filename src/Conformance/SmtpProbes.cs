@@ -198,9 +198,9 @@ internal static class SmtpProbes
     /// <summary>Checks that submission refuses mail from an unauthenticated client (RFC 6409 §4.3, §6.1).</summary>
     private static async Task<Finding> SubmissionAsync(Visit visit)
     {
-        var place = visit.Target.Submission ?? throw Visit.Missing("give --submission host:port");
+        var endpoint = visit.Target.Submission ?? throw Visit.Missing("give --submission host:port");
         var checks = new Checks();
-        await using var peer = await visit.GreetedAsync(place);
+        await using var peer = await visit.GreetedAsync(endpoint);
         var reply = await peer.AskAllAsync("MAIL FROM:<>", "RCPT TO:<postmaster@example.test>");
         checks.Must(reply.Code is 530 or 550 or 554, $"mail without AUTH: {reply}");
         if (visit.Target is not { User: { } user, Password: { } password })

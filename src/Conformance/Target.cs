@@ -6,13 +6,13 @@ namespace MailCluster.Conformance;
 /// </summary>
 internal sealed record Target
 {
-    public required Place Smtp { get; init; }
+    public required TargetEndpoint Smtp { get; init; }
 
-    public Place? Submission { get; init; }
+    public TargetEndpoint? Submission { get; init; }
 
-    public Place? Pop3 { get; init; }
+    public TargetEndpoint? Pop3 { get; init; }
 
-    public Place? Imap { get; init; }
+    public TargetEndpoint? Imap { get; init; }
 
     public TlsUse Tls { get; init; }
 
@@ -79,6 +79,5 @@ internal sealed record Target
     /// <summary>True to include probes that need hundreds of connections or messages.</summary>
     public bool Flood { get; init; }
 
-    /// <summary>The longest wait for a reply.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(20);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(20);
 }

@@ -1,5 +1,5 @@
 namespace MailCluster.Conformance;
 
 /// <summary>Thrown when the server under test does not accept a connection.</summary>
-internal sealed class UnreachableTargetException(Place place, string reason)
-    : Exception($"No connection to {place}: {reason}");
+internal sealed class UnreachableTargetException(TargetEndpoint endpoint, string reason)
+    : Exception($"No connection to {endpoint}: {reason}");

@@ -33,17 +33,17 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
     }
 
     /// <summary>Connects to an SMTP port and reads the greeting, without checking it.</summary>
-    public async Task<SmtpPeer> ConnectAsync(Place place, IPAddress? source = null)
+    public async Task<SmtpPeer> ConnectAsync(TargetEndpoint endpoint, IPAddress? source = null)
     {
-        var client = await OpenAsync(place, source, target.Tls);
+        var client = await OpenAsync(endpoint, source, target.Tls);
         return new SmtpPeer(client, await client.ReadSmtpAsync());
     }
 
     /// <summary>Opens an SMTP session and sends EHLO. The session is encrypted only with implicit TLS.</summary>
     /// <exception cref="ProbeStoppedException">The greeting or the EHLO reply was negative.</exception>
-    public async Task<SmtpPeer> GreetedAsync(Place? place = null, IPAddress? source = null)
+    public async Task<SmtpPeer> GreetedAsync(TargetEndpoint? endpoint = null, IPAddress? source = null)
     {
-        var peer = await ConnectAsync(place ?? target.Smtp, source);
+        var peer = await ConnectAsync(endpoint ?? target.Smtp, source);
         try
         {
             if (peer.Greeting.Code != 220)
@@ -84,8 +84,8 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
     /// <summary>Opens a POP3 session and reads the greeting. The session is encrypted only with implicit TLS.</summary>
     public async Task<Pop3Peer> Pop3Async()
     {
-        var place = target.Pop3 ?? throw Missing("give --pop3 host:port");
-        var client = await OpenAsync(place, null, target.Pop3Tls);
+        var endpoint = target.Pop3 ?? throw Missing("give --pop3 host:port");
+        var client = await OpenAsync(endpoint, null, target.Pop3Tls);
         return new Pop3Peer(client, await client.ReadSingleAsync());
     }
 
@@ -130,8 +130,8 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
     /// <summary>Opens an IMAP session that is ready for LOGIN, running STARTTLS if configured.</summary>
     public async Task<ImapPeer> SecuredImapAsync()
     {
-        var place = target.Imap ?? throw Missing("give --imap host:port");
-        var client = await OpenAsync(place, null, target.ImapTls);
+        var endpoint = target.Imap ?? throw Missing("give --imap host:port");
+        var client = await OpenAsync(endpoint, null, target.ImapTls);
         var peer = new ImapPeer(client, await client.ReadSingleAsync());
         try
         {
@@ -167,9 +167,9 @@ internal sealed class Visit(Target target, TimeProvider time, CancellationToken 
             $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
 
-    private async Task<LineClient> OpenAsync(Place place, IPAddress? source, TlsUse tls)
+    private async Task<LineClient> OpenAsync(TargetEndpoint endpoint, IPAddress? source, TlsUse tls)
     {
-        var client = await LineClient.ConnectAsync(place, source, time, target.Patience, stop);
+        var client = await LineClient.ConnectAsync(endpoint, source, time, target.Timeout, stop);
         try
         {
             if (tls == TlsUse.Implicit)

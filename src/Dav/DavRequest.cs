@@ -43,33 +43,33 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
 
     /// <summary>True if the path lies in another user's home, whether or not that user exists.</summary>
     public async ValueTask<bool> IsForeignAsync(DavPath target) =>
-        target.Place is Place.Home or Place.Collection or Place.Item && target.Owner != user.Address
+        target.Place is PathKind.Home or PathKind.Collection or PathKind.Item && target.Owner != user.Address
         && (await services.Directory.FindLoginAsync(target.Owner, Aborted))?.Id != user.Account;
 
     /// <summary>Returns null if nothing is there, or if the user may not see it.</summary>
     /// <param name="withData">Whether an item is read with its data.</param>
     public async ValueTask<Resource?> FindAsync(DavPath target, bool withData = false)
     {
-        if (target.Place == Place.Nowhere || await IsForeignAsync(target))
+        if (target.Place == PathKind.Nowhere || await IsForeignAsync(target))
         {
             return null;
         }
 
         switch (target.Place)
         {
-            case Place.Principal:
+            case PathKind.Principal:
                 return await services.Directory.FindLoginAsync(target.Owner, Aborted) is { Suspended: false } account
                     && account.Tenant == user.Tenant
                     ? new(target, ResourceKinds.Principal) { Address = account.Address } : null;
-            case Place.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:
+            case PathKind.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:
                 return new(target, ResourceKinds.Outbox);
-            case Place.Home or Place.Collection:
-                var kind = target.Place == Place.Home ? CollectionKind.Home
+            case PathKind.Home or PathKind.Collection:
+                var kind = target.Place == PathKind.Home ? CollectionKind.Home
                     : target.IsContacts ? CollectionKind.AddressBook
                     : target.Collection == Collection.InboxName ? CollectionKind.Inbox : CollectionKind.Calendar;
                 return await Store.FindAsync(Mailbox, kind, target.Collection, Aborted) is { } collection
                     ? Resource.Of(target, collection) : null;
-            case Place.Item:
+            case PathKind.Item:
                 return await FindAsync(target.Parent) is { } parent
                     ? await FindInAsync(parent, target.Item, withData) : null;
             default:
@@ -88,14 +88,14 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
     {
         switch (parent.Path.Place)
         {
-            case Place.Root:
-                DavPath[] groups = [DavPath.Principals, new(Place.Homes), new(Place.Homes, IsContacts: true)];
+            case PathKind.Root:
+                DavPath[] groups = [DavPath.Principals, new(PathKind.Homes), new(PathKind.Homes, IsContacts: true)];
                 return groups.Select(static group => new Resource(group, ResourceKinds.Plain));
-            case Place.Principals or Place.Homes:
-                var own = parent.Path.Place == Place.Principals ? DavPath.PrincipalOf(user.Address)
+            case PathKind.Principals or PathKind.Homes:
+                var own = parent.Path.Place == PathKind.Principals ? DavPath.PrincipalOf(user.Address)
                     : DavPath.HomeOf(user.Address, parent.Path.IsContacts);
                 return await FindAsync(own) is { } found ? [found] : [];
-            case Place.Home:
+            case PathKind.Home:
                 // Clients offer the first calendar as the default, so the inbox and the outbox come last.
                 var collections = (await Store.ListAsync(Mailbox, Aborted))
                     .Where(each => each.Kind != CollectionKind.Home
@@ -104,7 +104,7 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
                     .Select(each => Resource.Of(parent.Path.ToCollection(each.Name), each));
                 return parent.Path.IsContacts ? collections
                     : collections.Append(new(parent.Path.ToCollection(Collection.OutboxName), ResourceKinds.Outbox));
-            case Place.Collection when parent.Collection is { } collection:
+            case PathKind.Collection when parent.Collection is { } collection:
                 return (await Store.ListItemsAsync(collection, default, Aborted)).Select(parent.With);
             default:
                 return [];

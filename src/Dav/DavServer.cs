@@ -132,10 +132,10 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
 
     private static string AllowedAt(DavPath path) => CommonMethods + path switch
     {
-        { Place: Place.Item } => ", PUT, DELETE, COPY, MOVE",
-        { Place: Place.Collection, IsContacts: false, Collection: "outbox" } => ", POST",
-        { Place: Place.Collection } => ", DELETE, MOVE, MKCOL, MKCALENDAR",
-        { Place: Place.Home } => ", MKCOL, MKCALENDAR",
+        { Place: PathKind.Item } => ", PUT, DELETE, COPY, MOVE",
+        { Place: PathKind.Collection, IsContacts: false, Collection: "outbox" } => ", POST",
+        { Place: PathKind.Collection } => ", DELETE, MOVE, MKCOL, MKCALENDAR",
+        { Place: PathKind.Home } => ", MKCOL, MKCALENDAR",
         _ => "",
     };
 

@@ -237,7 +237,7 @@ internal static class Composition
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
-        AddSpool(services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Homes.Table?.Nodes ?? [])));
+        AddSpool(services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Owners.Table?.Nodes ?? [])));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
@@ -359,8 +359,8 @@ internal static class Composition
 
     /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>
     private static Func<IEnumerable<CertificateInUse>> CertificatesInUse(
-        CertificateCache shelf, ClusterNode? cluster) =>
-        () => [.. shelf.InUse, .. cluster?.Links.Certificates ?? []];
+        CertificateCache certificates, ClusterNode? cluster) =>
+        () => [.. certificates.InUse, .. cluster?.Links.Certificates ?? []];
 
     /// <summary>Captures the instances, because a timer may call the result while services are disposed.</summary>
     private static Func<DiskReading> DiskReadings(DriveInfo disk, IMailStore store) =>

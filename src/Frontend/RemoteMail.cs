@@ -138,10 +138,10 @@ internal static class RemoteMail
     private static IEnumerable<IPAddress> OwnAddresses(MailClusterOptions options) => options.Smtp.Bindings
         .SelectMany(static binding => binding.Endpoints)
         .Where(endpoint => endpoint.Port == options.Outbound.Port)
-        .SelectMany(static endpoint => AddressesBehind(endpoint.Address));
+        .SelectMany(static endpoint => ExpandWildcard(endpoint.Address));
 
     /// <summary>Expands a wildcard to the machine's addresses of the same family, as of startup.</summary>
-    private static IPAddress[] AddressesBehind(IPAddress bound)
+    private static IPAddress[] ExpandWildcard(IPAddress bound)
     {
         if (!bound.Equals(IPAddress.Any) && !bound.Equals(IPAddress.IPv6Any))
         {

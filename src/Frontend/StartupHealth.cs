@@ -100,7 +100,7 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
         }
 
         await _ended.Task;
-        using var patience = new CancellationTokenSource(Delay);
-        await server.StopAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(Delay);
+        await server.StopAsync(timeout.Token);
     }
 }

@@ -11,7 +11,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
 
     /// <summary>How long temporary failures are retried. This is long enough for a node to restart.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/folders";
 
@@ -30,23 +30,23 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
                 continue;
             }
 
-            var isPlain = folder.IsInbox && !folder.Messages.HasPlaces;
+            var isPlain = folder.IsInbox && !folder.Messages.HasUidsOrKeywords;
             if (!isPlain && places.Count == 0)
             {
                 places = await PrepareAsync(folders, cancellationToken);
             }
 
-            var place = isPlain ? null : Find(places, folder);
+            var target = isPlain ? null : Find(places, folder);
             var before = report.Imported;
-            var run = new ImportRun(client, time, report, place?.Number);
+            var run = new ImportRun(client, time, report, target?.Number);
             var isWhole = await TryReadAsync(
                 folder, report, run.RunAsync(folder.Messages, done => progress(behind + done), cancellationToken));
             behind += folder.Messages.Total;
             // An incomplete folder is not finalized, so that the next run can resume it and still keep its UIDs.
-            var isKept = isWhole && place is not null && folder.Messages.UidValidity != 0
-                && await EndAsync(folder, place.Number, cancellationToken);
+            var isKept = isWhole && target is not null && folder.Messages.UidValidity != 0
+                && await EndAsync(folder, target.Number, cancellationToken);
             report.Folders.Add(new ImportedFolder(
-                folder.Name, report.Imported - before, isWhole && folder.Messages.HasPlaces ? isKept : null));
+                folder.Name, report.Imported - before, isWhole && folder.Messages.HasUidsOrKeywords ? isKept : null));
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             ImportRun.Count(folder.Messages, report);
             report.Folders.Add(new ImportedFolder(
                 folder.Name, report.Imported - before,
-                folder.Messages.HasPlaces ? folder.Messages.UidValidity != 0 : null));
+                folder.Messages.HasUidsOrKeywords ? folder.Messages.UidValidity != 0 : null));
         }
     }
 
@@ -88,9 +88,9 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
 
     /// <summary>Finds the destination folder by name, or else the existing folder with the same special use.</summary>
     private static FolderImageView Find(IReadOnlyList<FolderImageView> places, SourceFolder folder) =>
-        places.FirstOrDefault(place => FolderName.Equals(place.Name, folder.Name))
-            ?? places.FirstOrDefault(place => folder.SpecialUse is not null
-                && string.Equals(place.SpecialUse, folder.SpecialUse, StringComparison.OrdinalIgnoreCase))
+        places.FirstOrDefault(target => FolderName.Equals(target.Name, folder.Name))
+            ?? places.FirstOrDefault(target => folder.SpecialUse is not null
+                && string.Equals(target.SpecialUse, folder.SpecialUse, StringComparison.OrdinalIgnoreCase))
             ?? throw new CommandException(ExitCode.Refused, $"The folder {folder.Name} was deleted during the import.");
 
     private async Task<IReadOnlyList<FolderImageView>> PrepareAsync(
@@ -107,7 +107,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     private async Task<bool> EndAsync(SourceFolder folder, int number, CancellationToken cancellationToken)
     {
         var there = await PrepareAsync([], cancellationToken);
-        if (there.FirstOrDefault(place => place.Number == number)?.UidValidity != folder.Messages.UidValidity)
+        if (there.FirstOrDefault(target => target.Number == number)?.UidValidity != folder.Messages.UidValidity)
         {
             return false;
         }
@@ -132,7 +132,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             {
                 return await ask();
             }
-            catch (CommandException temporary) when (temporary.MayPass && time.GetElapsedTime(since) < Patience)
+            catch (CommandException temporary) when (temporary.MayPass && time.GetElapsedTime(since) < Timeout)
             {
                 await Task.Delay(Wait, time, cancellationToken);
             }

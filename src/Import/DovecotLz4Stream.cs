@@ -74,7 +74,7 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
     }
 
     /// <summary>Returns null at the end of the stream.</summary>
-    private int? ReadNumber(int most)
+    private int? ReadNumber(int max)
     {
         Span<byte> octets = stackalloc byte[sizeof(int)];
         var count = packed.ReadAtLeast(octets, octets.Length, throwOnEndOfStream: false);
@@ -84,7 +84,7 @@ internal sealed class DovecotLz4Stream(Stream packed) : ReadOnlyStream
         }
 
         var number = BinaryPrimitives.ReadInt32BigEndian(octets);
-        return count == octets.Length && number > 0 && number <= most
+        return count == octets.Length && number > 0 && number <= max
             ? number : throw new InvalidDataException("An LZ4 block has an invalid length.");
     }
 }

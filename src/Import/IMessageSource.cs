@@ -17,7 +17,7 @@ internal interface IMessageSource
     /// <summary>
     /// True if the source has UIDs or keywords. If not, inbox messages are stored like new deliveries.
     /// </summary>
-    bool HasPlaces => false;
+    bool HasUidsOrKeywords => false;
 
     /// <summary>True if reading needs the network. A dry run then uses the sizes that the server reports.</summary>
     bool IsRemote => false;

@@ -26,7 +26,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     /// <summary>How long to retry without any progress. This is long enough for a node to restart.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly List<SourceMessage> _batch = [];
     private long _octets;
@@ -129,7 +129,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
                 continue;
             }
 
-            if (time.GetElapsedTime(since) > Patience)
+            if (time.GetElapsedTime(since) > Timeout)
             {
                 throw new CommandException(
                     failure?.Code ?? ExitCode.NoNode,

@@ -12,7 +12,7 @@ internal static class MaildirFolders
     /// <summary>The maximum directory depth that is searched. It also stops loops of symbolic links.</summary>
     private const int DepthMax = 32;
 
-    private static readonly string[] Places = ["cur", "new", "tmp"];
+    private static readonly string[] Subdirectories = ["cur", "new", "tmp"];
 
     /// <summary>Returns the inbox, followed by the other folders sorted by name.</summary>
     /// <param name="ids">
@@ -51,7 +51,7 @@ internal static class MaildirFolders
             var name = Path.GetFileName(folder);
             var path = Path.Combine(below, name);
             var isDotted = name.StartsWith('.');
-            if (Places.Contains(name) || (isDotted && level > 0) || level >= DepthMax)
+            if (Subdirectories.Contains(name) || (isDotted && level > 0) || level >= DepthMax)
             {
                 continue;
             }

@@ -7,7 +7,7 @@ namespace MailCluster.Import;
 /// <summary>Reads a Maildir folder: one file per message in "cur" and "new". Files in "tmp" are incomplete.</summary>
 internal sealed class MaildirSource : IMessageSource
 {
-    private static readonly string[] Places = ["new", "cur"];
+    private static readonly string[] Subdirectories = ["new", "cur"];
 
     private readonly string _folder;
     private readonly string _name;
@@ -67,7 +67,7 @@ internal sealed class MaildirSource : IMessageSource
 
     public uint UidValidity { get; }
 
-    public bool HasPlaces => _uids is not null
+    public bool HasUidsOrKeywords => _uids is not null
         || _entries.Exists(entry => _keywords.Of(MaildirName.LettersOf(entry.File), out _).Count > 0);
 
     /// <summary>Lists subdirectories that contain "cur": ".Sent" in Maildir++, or "Sent" in other layouts.</summary>
@@ -89,7 +89,7 @@ internal sealed class MaildirSource : IMessageSource
                 throw new SourceFault($"{_folder} cannot be read: {fault.Message}");
             }
 
-            static int Count(string folder) => Places.Select(place => Path.Combine(folder, place))
+            static int Count(string folder) => Subdirectories.Select(place => Path.Combine(folder, place))
                 .Where(Directory.Exists).Sum(place => Directory.EnumerateFiles(place).Count());
         }
     }
@@ -99,7 +99,7 @@ internal sealed class MaildirSource : IMessageSource
         for (var index = 0; index < _entries.Count; index++)
         {
             var entry = _entries[index];
-            var file = new FileInfo(Path.Combine(_folder, entry.Place, entry.File));
+            var file = new FileInfo(Path.Combine(_folder, entry.Subdirectory, entry.File));
             var uniqueId = entry.Dovecot is null || _format is null
                 ? null
                 : entry.Dovecot.UniqueId ?? _format.Write(entry.Dovecot, _uids!.UidValidity, entry.Name.Unique);
@@ -107,7 +107,7 @@ internal sealed class MaildirSource : IMessageSource
             var name = IdentityOf(entry.Name);
             var keywords = _keywords.Of(MaildirName.LettersOf(entry.File), out var isComplete);
             yield return new SourceMessage(
-                Path.Combine(_name, entry.Place, entry.File),
+                Path.Combine(_name, entry.Subdirectory, entry.File),
                 KeyOf(name),
                 new MessageOrigin(
                     file.Exists ? file.LastWriteTimeUtc : DateTimeOffset.FromUnixTimeSeconds(entry.Name.Seconds),
@@ -174,7 +174,7 @@ internal sealed class MaildirSource : IMessageSource
             // Files whose names start with a dot are not messages (maildir(5)).
             return
             [
-                .. Places.Where(place => Directory.Exists(Path.Combine(_folder, place)))
+                .. Subdirectories.Where(place => Directory.Exists(Path.Combine(_folder, place)))
                     .SelectMany(place => Directory.EnumerateFiles(Path.Combine(_folder, place))
                         .Select(path => (place, Path.GetFileName(path))))
                     .Where(entry => !entry.Item2.StartsWith('.')),
@@ -193,7 +193,7 @@ internal sealed class MaildirSource : IMessageSource
     /// </summary>
     private string Find(Entry entry)
     {
-        var path = Path.Combine(_folder, entry.Place, entry.File);
+        var path = Path.Combine(_folder, entry.Subdirectory, entry.File);
         if (File.Exists(path))
         {
             return path;
@@ -227,8 +227,8 @@ internal sealed class MaildirSource : IMessageSource
     /// A message file. Entries sort in POP3 order: by Dovecot's stored order, then by UID, and files that Dovecot has
     /// not indexed come last, by time.
     /// </summary>
-    /// <param name="Place">"new" or "cur".</param>
-    private sealed record Entry(string Place, string File, MaildirName Name, DovecotMessage? Dovecot)
+    /// <param name="Subdirectory">"new" or "cur".</param>
+    private sealed record Entry(string Subdirectory, string File, MaildirName Name, DovecotMessage? Dovecot)
         : IComparable<Entry>
     {
         public int CompareTo(Entry? other)

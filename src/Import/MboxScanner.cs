@@ -42,7 +42,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
         _doubt = null;
         var textStart = _end;
         var header = new MboxHeader();
-        while (_lines.Current is { IsBlank: false } line && !BeginsMessage(line, isBehindBlank: false))
+        while (_lines.Current is { IsBlank: false } line && !BeginsMessage(line, isAfterSpace: false))
         {
             header.Take(line.Text);
             Advance();
@@ -107,7 +107,7 @@ internal sealed class MboxScanner(ReadOctets read, long start)
     private bool IsFieldNext() =>
         _lines.Next is { } next && (!HeaderSection.NameOf(next.Text).IsEmpty || HeaderLine.IsOldFrom(next.Text));
 
-    private bool BeginsMessage(MboxLine line, bool isBehindBlank)
+    private bool BeginsMessage(MboxLine line, bool isAfterSpace)
     {
         var text = TextForm.WithoutMark(line.Text);
         if (!HeaderLine.IsFrom(text))
@@ -117,8 +117,8 @@ internal sealed class MboxScanner(ReadOctets read, long start)
 
         var isDated = MboxPostmark.TryParse(text, out _);
         var isMailNext = _lines.Next is { } next && HeaderLine.IsOfMail(next.Text);
-        if (isDated ? isBehindBlank || IsFieldNext()
-            : isMailNext && (MboxPostmark.HasTime(text) || (isBehindBlank && !_hasDates)))
+        if (isDated ? isAfterSpace || IsFieldNext()
+            : isMailNext && (MboxPostmark.HasTime(text) || (isAfterSpace && !_hasDates)))
         {
             return true;
         }
@@ -148,17 +148,17 @@ internal sealed class MboxScanner(ReadOctets read, long start)
 
         // Like Dovecot, trust Content-Length only if another message starts, or the file ends, at that offset.
         var knownEnd = contentLength is { } length && EndsMessage(_end + length) ? _end + length : _end;
-        var isBehindBlank = true;
+        var isAfterSpace = true;
         var isUnquoted = false;
-        while (_lines.Current is { } line && (line.Start < knownEnd || !BeginsMessage(line, isBehindBlank)))
+        while (_lines.Current is { } line && (line.Start < knownEnd || !BeginsMessage(line, isAfterSpace)))
         {
             isUnquoted |= line.Start < knownEnd && line.Text.StartsWith("From "u8);
-            isBehindBlank = line.IsBlank;
-            blankStart = isBehindBlank ? line.Start : blankStart;
+            isAfterSpace = line.IsBlank;
+            blankStart = isAfterSpace ? line.Start : blankStart;
             Advance();
         }
 
-        var end = isBehindBlank ? blankStart : _end;
+        var end = isAfterSpace ? blankStart : _end;
         return (Math.Min(bodyStart, end), knownEnd > bodyStart ? Math.Max(end, knownEnd) : end, isUnquoted);
     }
 

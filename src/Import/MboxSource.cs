@@ -42,7 +42,7 @@ internal sealed class MboxSource : IMessageSource
     /// </summary>
     public string? ExportedFolder { get; init; }
 
-    public bool HasPlaces => ExportedFolder is not null;
+    public bool HasUidsOrKeywords => ExportedFolder is not null;
 
     public IEnumerable<SourceMessage> Read()
     {

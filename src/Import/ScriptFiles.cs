@@ -88,8 +88,9 @@ internal static class ScriptFiles
             return scripts;
         }
 
-        var isTaken = scripts.Exists(static script => script.Name == "dovecot");
-        return [.. scripts, Of(active.FullName, isActive: true) with { Name = isTaken ? "dovecot.orig" : "dovecot" }];
+        var isNameInUse = scripts.Exists(static script => script.Name == "dovecot");
+        return [.. scripts, Of(
+            active.FullName, isActive: true) with { Name = isNameInUse ? "dovecot.orig" : "dovecot" }];
     }
 
     private static bool HaveSameBytes(FileInfo one, FileInfo other) =>

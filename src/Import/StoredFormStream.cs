@@ -59,8 +59,8 @@ internal sealed class StoredFormStream : ReadOnlyStream
     {
         while (_from == _to && !_isAtEnd)
         {
-            var most = (int)Math.Min(InputOctets, _rest);
-            var count = most == 0 ? 0 : await _source.ReadAsync(_input.AsMemory(0, most), cancellationToken);
+            var max = (int)Math.Min(InputOctets, _rest);
+            var count = max == 0 ? 0 : await _source.ReadAsync(_input.AsMemory(0, max), cancellationToken);
             _rest -= count;
             Convert(count);
         }

@@ -38,7 +38,7 @@ public static class LoadRun
         var happenings = new List<(double At, string Text)>();
         await DriveAsync(wishes, loop, drive, watch, targets, ledger, happenings, cancellationToken);
         var ended = wishes.Time.GetTimestamp();
-        await Ignoring(watch.RestAsync(wishes.Time, wishes.Settling, cancellationToken));
+        await Ignoring(watch.WaitUntilIdleAsync(wishes.Time, wishes.Settling, cancellationToken));
 
         var operations = drive.Totals.ToArray();
         var reasons = drive.Reasons.ToArray();
@@ -67,26 +67,26 @@ public static class LoadRun
     }
 
     private static async Task DriveAsync(
-        LoadWishes wishes, EventLoop loop, LoadDrive drive, ServerWatch watch, TargetSet targets, Ledger ledger,
+        LoadWishes options, EventLoop loop, LoadDrive drive, ServerWatch watch, TargetSet targets, Ledger ledger,
         List<(double At, string Text)> happenings, CancellationToken cancellationToken)
     {
         using var beside = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var chaos = new ChaosDriver(
-            wishes.Chaos, wishes.ReadyFiles, wishes.Restart, wishes.Partition, $"{wishes.LedgerPath}.node.log",
-            wishes.Time);
+            options.Chaos, options.ReadyFiles, options.Restart, options.Partition, $"{options.LedgerPath}.node.log",
+            options.Time);
         var turns = loop.Start("load");
         Task watching = Task.CompletedTask, hurting = Task.CompletedTask;
         try
         {
-            await watch.ReadAsync(wishes.Time, beside.Token); // the baseline for measuring the run's CPU time
-            var begun = wishes.Time.GetTimestamp();
+            await watch.ReadAsync(options.Time, beside.Token); // the baseline for measuring the run's CPU time
+            var begun = options.Time.GetTimestamp();
             loop.Post(drive.Start);
-            watching = WatchAsync(wishes, loop, drive, watch, ledger, beside.Token);
+            watching = WatchAsync(options, loop, drive, watch, ledger, beside.Token);
             hurting = chaos.RunAsync(
                 text =>
                 {
-                    happenings.Add((wishes.Time.GetElapsedTime(begun).TotalSeconds, text));
-                    wishes.Happened?.Invoke(text);
+                    happenings.Add((options.Time.GetElapsedTime(begun).TotalSeconds, text));
+                    options.Happened?.Invoke(text);
                 },
                 (node, target) => loop.Post(() => targets.Replace(node, target)), beside.Token);
             await using (cancellationToken.Register(() => loop.Post(drive.Stop)))
@@ -134,34 +134,34 @@ public static class LoadRun
 
     /// <summary>Once a second, syncs the ledger to disk and samples the servers' CPU and memory usage.</summary>
     private static async Task WatchAsync(
-        LoadWishes wishes, EventLoop loop, LoadDrive drive, ServerWatch watch, Ledger ledger,
+        LoadWishes options, EventLoop loop, LoadDrive drive, ServerWatch watch, Ledger ledger,
         CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(Tick, wishes.Time);
+        using var timer = new PeriodicTimer(Tick, options.Time);
         while (await timer.WaitForNextTickAsync(cancellationToken))
         {
             ledger.FlushToDisk();
-            var (cores, memory) = await watch.ReadAsync(wishes.Time, cancellationToken);
+            var (cores, memory) = await watch.ReadAsync(options.Time, cancellationToken);
             loop.Post(() => drive.SetServer(cores, memory));
         }
     }
 
     private static Task<LedgerVerdict> CheckAsync(
-        LoadWishes wishes, Target target, CancellationToken cancellationToken)
+        LoadWishes options, Target target, CancellationToken cancellationToken)
     {
         var looks = new CheckWishes
         {
             Pop3 = target.Pop3,
             Pop3s = target.Pop3s,
             Admin = target.Admin,
-            AdminToken = wishes.AdminToken,
-            Time = wishes.Time,
+            AdminToken = options.AdminToken,
+            Time = options.Time,
         };
-        return LedgerCheck.SettleAsync(wishes.LedgerPath, looks, wishes.Settling, cancellationToken);
+        return LedgerCheck.SettleAsync(options.LedgerPath, looks, options.Settling, cancellationToken);
     }
 
     private static async Task MakeUsersAsync(
-        LoadWishes wishes, Scenario scenario, Population users, CancellationToken cancellationToken)
+        LoadWishes options, Scenario scenario, Population users, CancellationToken cancellationToken)
     {
         if (!scenario.Users.Makes)
         {
@@ -169,7 +169,7 @@ public static class LoadRun
         }
 
         var admin = scenario.Targets.First(target => target.Admin is not null).Admin!;
-        using var api = new AdminApi(admin, wishes.AdminToken);
+        using var api = new AdminApi(admin, options.AdminToken);
         var tenths = 0;
         await api.MakeAsync(users, made =>
         {
@@ -178,16 +178,16 @@ public static class LoadRun
                 Volatile.Write(ref tenths, (int)(made * 10L / users.Count));
                 if (users.Count >= 1000)
                 {
-                    wishes.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {users.Count:N0} users added"));
+                    options.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {users.Count:N0} users added"));
                 }
             }
         }, cancellationToken);
-        wishes.Happened?.Invoke(FormattableString.Invariant($"{users.Count:N0} users are ready"));
+        options.Happened?.Invoke(FormattableString.Invariant($"{users.Count:N0} users are ready"));
     }
 
-    private static Scenario WithReadyFiles(LoadWishes wishes) => wishes.ReadyFiles.Count == 0
-        ? wishes.Scenario
-        : wishes.Scenario with { Targets = [.. wishes.ReadyFiles.Select(file => ReadyFile.Read(file).Target)] };
+    private static Scenario WithReadyFiles(LoadWishes options) => options.ReadyFiles.Count == 0
+        ? options.Scenario
+        : options.Scenario with { Targets = [.. options.ReadyFiles.Select(file => ReadyFile.Read(file).Target)] };
 
     private static LedgerHead Head(Scenario scenario, Population users, string run)
     {

@@ -9,7 +9,7 @@ namespace MailCluster.Messages;
 /// </summary>
 internal sealed class CacheWriter : IAsyncDisposable
 {
-    private const int WaitingMost = 2048;
+    private const int WaitingMax = 2048;
     private const int PerWrite = 128;
 
     /// <summary>The delay after a failed write, to keep load off a struggling store.</summary>
@@ -19,7 +19,7 @@ internal sealed class CacheWriter : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<CachedOctets> _waiting = Channel.CreateBounded<CachedOctets>(
-        new BoundedChannelOptions(WaitingMost) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+        new BoundedChannelOptions(WaitingMax) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
     private readonly Task _writing;
 

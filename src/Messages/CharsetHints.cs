@@ -30,7 +30,7 @@ internal static partial class CharsetHints
 
     /// <summary>For a header that is not UTF-8, returns the charset that the first part of the body names.</summary>
     public static async ValueTask<string?> ReadForHeaderAsync(MessageText text, ReadOnlyMemory<byte> header) =>
-        header.Length > HeaderText.OctetsMost || Utf8.IsValid(header.Span) ? null
+        header.Length > HeaderText.OctetsMax || Utf8.IsValid(header.Span) ? null
             : OfBeginning(await text.ReadRangeAsync(header.Length, header.Length + BeginningOctets)
                 .ConfigureAwait(false));
 

@@ -17,15 +17,15 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     /// <summary>
     /// The maximum bytes in a run. It limits the memory held for a client that stops reading (invariant I8).
     /// </summary>
-    private const int OctetsMost = 256 * 1024;
+    private const int OctetsMax = 256 * 1024;
 
     /// <summary>
     /// The largest message in a run, leaving room for its response line. A line with very many keywords can make a run
     /// slightly exceed the limit.
     /// </summary>
-    private const int MessageOctetsMost = OctetsMost - (8 * 1024);
+    private const int MessageOctetsMax = OctetsMax - (8 * 1024);
 
-    private const int MessagesMost = 64;
+    private const int MessagesMax = 64;
 
     private readonly FetchItemWriter _items = new(fetch);
     private readonly List<BodyBeginning> _run = [];
@@ -51,7 +51,7 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     /// <summary>
     /// True if the message fits in a run and needs no line-ending conversion or <see cref="Surrogate"/>.
     /// </summary>
-    public bool Takes(in FolderMessage message) => message.Octets <= MessageOctetsMost
+    public bool Takes(in FolderMessage message) => message.Octets <= MessageOctetsMax
         && message.Octets == message.WireOctets && Surrogate.Reasons(message, fetch.IsUtf8) == MessageTraits.None;
 
     /// <summary>Plans a run and reserves the output buffer for it.</summary>
@@ -62,16 +62,16 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
     {
         _gaps.ResetWrittenCount();
         var octets = ResponseEnd.Length;
-        foreach (var place in fetch.Places.AsSpan()[first..])
+        foreach (var index in fetch.Places.AsSpan()[first..])
         {
-            var message = fetch.View[place];
-            if (_run.Count == MessagesMost || !Takes(message))
+            var message = fetch.View[index];
+            if (_run.Count == MessagesMax || !Takes(message))
             {
                 break;
             }
 
-            var gap = WriteGap(place, message);
-            if (IsBegun && octets + gap + message.Octets > OctetsMost)
+            var gap = WriteGap(index, message);
+            if (IsBegun && octets + gap + message.Octets > OctetsMax)
             {
                 break;
             }
@@ -116,11 +116,11 @@ internal sealed class Download(ImapEffect.Fetch fetch, IBodyStore bodies)
         _read = await bodies.ReadToSendAsync(_run.ToArray(), _buffer, CancellationToken.None).ConfigureAwait(false);
 
     /// <summary>Writes the end of the previous response and this one up to its literal. Returns the length.</summary>
-    private int WriteGap(int place, in FolderMessage message)
+    private int WriteGap(int index, in FolderMessage message)
     {
         var before = _gaps.WrittenCount;
         _gaps.Write(IsBegun ? ResponseEnd : []);
-        _items.WriteBeginning(_gaps, place, message);
+        _items.WriteBeginning(_gaps, index, message);
         _items.SayName(_gaps, fetch.Plan.Sections[0]);
         _gaps.Say($"{{{message.Octets}}}\r\n");
         return _gaps.WrittenCount - before;

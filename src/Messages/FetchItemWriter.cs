@@ -57,11 +57,11 @@ internal sealed class FetchItemWriter(ImapEffect.Fetch fetch)
         }
     }
 
-    public void WriteBeginning(ArrayBufferWriter<byte> output, int place, in FolderMessage message)
+    public void WriteBeginning(ArrayBufferWriter<byte> output, int index, in FolderMessage message)
     {
         var items = fetch.Plan.Items;
         output.Write("* "u8);
-        output.Say((long)place + 1);
+        output.Say((long)index + 1);
         output.Write(" FETCH ("u8);
         HasNoItem = true;
         SayNumber(output, FetchItems.Uid, "UID "u8, message.Uid.Value);

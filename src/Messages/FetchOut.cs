@@ -176,8 +176,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>Writes the next response from cached data. Returns false if the message has to be read.</summary>
     private bool TryWriteKnown(PipeWriter output)
     {
-        var place = fetch.Places[_next];
-        var message = fetch.View[place];
+        var index = fetch.Places[_next];
+        var message = fetch.View[index];
         if (!IsKnown(message, out var head, out var structure))
         {
             return false;
@@ -185,7 +185,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
         _next++;
         _line.ResetWrittenCount();
-        _items.WriteBeginning(_line, place, message);
+        _items.WriteBeginning(_line, index, message);
         _items.WriteTexts(_line, head, structure);
         foreach (var section in fetch.Plan.Sections)
         {
@@ -284,18 +284,18 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
         catch (StoreUnavailableException failure) when (failure.IsBodyLost())
         {
-            var place = fetch.Places[_next - 1];
-            _text = await MessageText.OfLostAsync(bodies, fetch.View[place]).ConfigureAwait(false);
+            var index = fetch.Places[_next - 1];
+            _text = await MessageText.OfLostAsync(bodies, fetch.View[index]).ConfigureAwait(false);
             _structure = await MessageStructure.ReadAsync(_text).ConfigureAwait(false);
             var head = MessageHead.Of(await _text.ReadHeaderAsync().ConfigureAwait(false) ?? default);
-            await (isInResponse ? AddSectionsAsync(new(64)) : RespondAsync(place, head)).ConfigureAwait(false);
+            await (isInResponse ? AddSectionsAsync(new(64)) : RespondAsync(index, head)).ConfigureAwait(false);
         }
     }
 
     private async ValueTask BeginAsync(int next)
     {
-        var place = fetch.Places[next];
-        var message = fetch.View[place];
+        var index = fetch.Places[next];
+        var message = fetch.View[index];
         _text = await _ahead.OpenAsync(message, Wanted(next)).ConfigureAwait(false);
         if (!_text.TryPeek(0, 1, out _) && await _text.ReadAsync(0, new byte[1]).ConfigureAwait(false) < 0)
         {
@@ -327,13 +327,13 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return;
         }
 
-        await RespondAsync(place, head).ConfigureAwait(false);
+        await RespondAsync(index, head).ConfigureAwait(false);
     }
 
-    private ValueTask RespondAsync(int place, MessageHead? head)
+    private ValueTask RespondAsync(int index, MessageHead? head)
     {
         var output = new ArrayBufferWriter<byte>(512);
-        _items.WriteBeginning(output, place, fetch.View[place] with { WireOctets = (uint)_text!.Length });
+        _items.WriteBeginning(output, index, fetch.View[index] with { WireOctets = (uint)_text!.Length });
         _items.WriteTexts(output, head, _structure);
         _sectionsLeft = fetch.Plan.Sections.Length;
         return AddSectionsAsync(output);

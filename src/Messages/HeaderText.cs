@@ -13,11 +13,11 @@ internal static class HeaderText
     /// <summary>
     /// The number of header bytes that listings and searches use. It equals SMTP's default header limit.
     /// </summary>
-    public const int OctetsMost = 256 * 1024;
+    public const int OctetsMax = 256 * 1024;
 
-    /// <summary>Truncates a header to the complete lines within <see cref="OctetsMost"/>.</summary>
+    /// <summary>Truncates a header to the complete lines within <see cref="OctetsMax"/>.</summary>
     public static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> header) =>
-        header.Length <= OctetsMost ? header : header[..(header.Span[..OctetsMost].LastIndexOf((byte)'\n') + 1)];
+        header.Length <= OctetsMax ? header : header[..(header.Span[..OctetsMax].LastIndexOf((byte)'\n') + 1)];
 
     /// <summary>The decoded value of each field of that name.</summary>
     public static IEnumerable<string> Values(ReadOnlyMemory<byte> header, string name, Func<string?> findHint) =>

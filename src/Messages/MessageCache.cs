@@ -13,29 +13,29 @@ namespace MailCluster.Messages;
 internal sealed class MessageCache(IMessageCache store, CacheWriter writer, TimeProvider time)
 {
     /// <summary>The maximum number of envelopes in memory, at about 1 KB each.</summary>
-    private const int HeadsMost = 32 * 1024;
+    private const int HeadsMax = 32 * 1024;
 
     /// <summary>The maximum number of structures in memory, at about 2 KB each.</summary>
-    private const int StructuresMost = 8 * 1024;
+    private const int StructuresMax = 8 * 1024;
 
     /// <summary>
     /// Larger entries are rare and are not stored. They are recomputed for each request or on each node.
     /// </summary>
-    private const int OctetsMost = 8 * 1024;
+    private const int OctetsMax = 8 * 1024;
 
     /// <summary>Structures up to this size are kept in memory, for clients that fetch one part after another.</summary>
-    private const int LongOctetsMost = 512 * 1024;
-    private const int LongStructuresMost = 32;
+    private const int LongOctetsMax = 512 * 1024;
+    private const int LongStructuresMax = 32;
 
-    private readonly BoundedCache<BodyId, MessageHead> _heads = new(HeadsMost, TimeSpan.FromHours(1), time);
+    private readonly BoundedCache<BodyId, MessageHead> _heads = new(HeadsMax, TimeSpan.FromHours(1), time);
     private readonly BoundedCache<BodyId, MessageStructure> _structures =
-        new(StructuresMost, TimeSpan.FromHours(1), time);
+        new(StructuresMax, TimeSpan.FromHours(1), time);
 
     private readonly BoundedCache<BodyId, MessageStructure> _longStructures =
-        new(LongStructuresMost, TimeSpan.FromHours(1), time);
+        new(LongStructuresMax, TimeSpan.FromHours(1), time);
 
     private readonly BoundedCache<(BodyId, MessageTraits), MessageStructure> _surrogates =
-        new(StructuresMost, TimeSpan.FromHours(1), time);
+        new(StructuresMax, TimeSpan.FromHours(1), time);
 
     /// <summary>Returns null if the entry is not in memory, and must be loaded or computed.</summary>
     public MessageHead? FindHead(BodyId body) => _heads.TryGet(body, out var head) ? head : null;
@@ -73,13 +73,13 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
             return known;
         }
 
-        if (await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) is not { } header)
+        if (await text.ReadHeaderAsync(HeaderText.OctetsMax).ConfigureAwait(false) is not { } header)
         {
             return null;
         }
 
         var head = MessageHead.Of(header, await CharsetHints.ReadForHeaderAsync(text, header).ConfigureAwait(false));
-        if (head.Envelope.Length + head.Fields.Length <= OctetsMost)
+        if (head.Envelope.Length + head.Fields.Length <= OctetsMax)
         {
             _heads.Set(message.Body, head);
             writer.Keep(new(message.Body, CachedText.Envelope, CachedForm.Of(head)));
@@ -97,12 +97,12 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         }
 
         var structure = await MessageStructure.ReadAsync(text).ConfigureAwait(false);
-        if (structure.Octets <= OctetsMost)
+        if (structure.Octets <= OctetsMax)
         {
             _structures.Set(message.Body, structure);
             writer.Keep(new(message.Body, CachedText.BodyStructure, CachedForm.Of(structure)));
         }
-        else if (structure.Octets <= LongOctetsMost)
+        else if (structure.Octets <= LongOctetsMax)
         {
             _longStructures.Set(message.Body, structure);
         }
@@ -117,7 +117,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         if (!_surrogates.TryGet((body, reasons), out var structure))
         {
             structure = await MessageStructure.ReadAsync(text).ConfigureAwait(false);
-            if (structure.Octets <= OctetsMost)
+            if (structure.Octets <= OctetsMax)
             {
                 _surrogates.Set((body, reasons), structure);
             }

@@ -10,7 +10,7 @@ namespace MailCluster.Messages;
 internal static partial class MessageOrder
 {
     /// <summary>A longer References list keeps only its first and its last entries, as in RFC 5537 §3.4.4.</summary>
-    private const int ReferencesMost = 20;
+    private const int ReferencesMax = 20;
 
     public static SearchDepth DepthOf(ImmutableArray<SortKey> order) =>
         order.All(static key => key.Field is SortField.Arrival or SortField.Size)
@@ -21,8 +21,8 @@ internal static partial class MessageOrder
     /// compares whole subjects and addresses.
     /// </summary>
     public static SortedMessage Keys(
-        FolderMessage message, int place, SearchedMessage? text, ImmutableArray<SortKey> order) => new(
-            place, [.. order.Select(key => Key(message, text, key.Field))]);
+        FolderMessage message, int index, SearchedMessage? text, ImmutableArray<SortKey> order) => new(
+            index, [.. order.Select(key => Key(message, text, key.Field))]);
 
     public static ImmutableArray<int> Sort(IEnumerable<SortedMessage> messages, ImmutableArray<SortKey> order)
     {
@@ -38,25 +38,25 @@ internal static partial class MessageOrder
                 }
             }
 
-            return left.Place.CompareTo(right.Place);
+            return left.Index.CompareTo(right.Index);
         });
-        return [.. sorted.Select(static message => message.Place)];
+        return [.. sorted.Select(static message => message.Index)];
     }
 
     /// <summary>Extracts the data that threading needs from a message.</summary>
-    /// <param name="place">The message's index in the folder view.</param>
-    public static ThreadedMessage Summary(FolderMessage message, int place, SearchedMessage text)
+    /// <param name="index">The message's index in the folder view.</param>
+    public static ThreadedMessage Summary(FolderMessage message, int index, SearchedMessage text)
     {
         ImmutableArray<string> references = [.. MessageIds(text.FirstRaw("References"))];
         return new(
-            place, Key(message, text, SortField.Date).Number,
+            index, Key(message, text, SortField.Date).Number,
             SortText.Of(BaseSubject.Of(text.First("Subject") ?? "", out var isReply)), isReply,
             MessageIds(text.FirstRaw("Message-ID")).FirstOrDefault(),
             references.Length switch
             {
                 // RFC 5256 §3: use In-Reply-To if there are no References.
                 0 => [.. MessageIds(text.FirstRaw("In-Reply-To")).Take(1)],
-                > ReferencesMost => references.RemoveRange(1, references.Length - ReferencesMost),
+                > ReferencesMax => references.RemoveRange(1, references.Length - ReferencesMax),
                 _ => references,
             });
     }
@@ -91,5 +91,5 @@ internal static partial class MessageOrder
     private static partial Regex CommentOrId();
 }
 
-/// <param name="Place">The message's index in the folder view.</param>
-internal readonly record struct SortedMessage(int Place, (long Number, string Text)[] Keys);
+/// <param name="Index">The message's index in the folder view.</param>
+internal readonly record struct SortedMessage(int Index, (long Number, string Text)[] Keys);

@@ -6,13 +6,13 @@ namespace MailCluster.Messages;
 internal static class MessagePreview
 {
     /// <summary>The maximum number of characters in a preview (RFC 8970 §3.1).</summary>
-    private const int LengthMost = 200;
+    private const int LengthMax = 200;
 
     /// <summary>The number of bytes read at first, which is usually enough for a full preview.</summary>
     private const int OctetsFirst = 8 * 1024;
 
     /// <summary>The maximum number of bytes read. HTML may have long styles before its first word.</summary>
-    private const int OctetsMost = 512 * 1024;
+    private const int OctetsMax = 512 * 1024;
 
     public static async ValueTask<string> ReadAsync(MimeTree tree)
     {
@@ -26,7 +26,7 @@ internal static class MessagePreview
         {
             var text = await tree.ReadTextAsync(part, octets).ConfigureAwait(false);
             var preview = Shorten(tree.HeaderOf(part).Is("text", "html") ? HtmlText.Of(text, withLinks: false) : text);
-            if (preview.Length == LengthMost || octets >= Math.Min(tree.OctetsOf(part), OctetsMost))
+            if (preview.Length == LengthMax || octets >= Math.Min(tree.OctetsOf(part), OctetsMax))
             {
                 return preview;
             }
@@ -39,7 +39,7 @@ internal static class MessagePreview
     private static string Shorten(string text)
     {
         var words = string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-        return words.Length <= LengthMost ? words
-            : words[..(char.IsHighSurrogate(words[LengthMost - 1]) ? LengthMost - 1 : LengthMost)];
+        return words.Length <= LengthMax ? words
+            : words[..(char.IsHighSurrogate(words[LengthMax - 1]) ? LengthMax - 1 : LengthMax)];
     }
 }

@@ -14,7 +14,7 @@ internal sealed class MessageSearch(
     IBodyStore bodies, MessageCache cache, ITextIndex index, TextIndexer indexer, ILogger log)
 {
     /// <summary>While filtering by the folder view, the deadline is checked once per this many messages.</summary>
-    private const int PlacesPerCheck = 64;
+    private const int MessagesPerCheck = 64;
 
     /// <summary>The maximum total size at which <see cref="FewMessages"/> are read without the index.</summary>
     private const int FewOctets = 256 * 1024;
@@ -31,48 +31,48 @@ internal sealed class MessageSearch(
     /// <param name="indexed">
     /// The mailbox whose full-text index to use, or null. A body search also fills the index.
     /// </param>
-    /// <param name="least">The minimum that is read from each message, whatever the search keys need.</param>
+    /// <param name="min">The minimum that is read from each message, whatever the search keys need.</param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public async ValueTask<ImmutableArray<T>> FindAsync<T>(
         SearchKey.And keys, FolderView view, MailboxId? indexed, Func<int, SearchedMessage?, T> make,
-        SearchDeadline deadline, SearchDepth least = SearchDepth.View)
+        SearchDeadline deadline, SearchDepth min = SearchDepth.View)
     {
         var found = ImmutableArray.CreateBuilder<T>();
-        var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)least);
+        var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)min);
         var ofView = keys.OfView();
-        var places = Enumerable.Range(0, view.Count).Where(place =>
+        var indexes = Enumerable.Range(0, view.Count).Where(index =>
         {
-            if (place % PlacesPerCheck == 0)
+            if (index % MessagesPerCheck == 0)
             {
                 deadline.Check();
             }
 
-            return ofView.Matches(view, place, null);
+            return ofView.Matches(view, index, null);
         });
         if (depth == SearchDepth.View)
         {
-            return [.. places.Select(place => make(place, null))];
+            return [.. indexes.Select(index => make(index, null))];
         }
 
         IEnumerable<FolderMessage> missing = [];
         if (indexed is { } mailbox && keys.NeededTerms() is { IsAny: false } query)
         {
-            (places, missing) = await NarrowAsync(mailbox, query, view, [.. places]).ConfigureAwait(false);
+            (indexes, missing) = await NarrowAsync(mailbox, query, view, [.. indexes]).ConfigureAwait(false);
         }
 
         var ahead = new TextsAhead(bodies);
         var isKept = depth == SearchDepth.Header && keys.LooksOnlyAt(MessageHead.HasField);
         try
         {
-            foreach (var some in places.Chunk(IMessageCache.ReadMost))
+            foreach (var some in indexes.Chunk(IMessageCache.ReadMost))
             {
-                await foreach (var (place, text) in isKept
+                await foreach (var (index, text) in isKept
                     ? ReadHeadsAsync(view, some, ahead) : ReadTextsAsync(view, some, depth, ahead))
                 {
-                    if (keys.Matches(view, place, deadline.Guard(text)))
+                    if (keys.Matches(view, index, deadline.Guard(text)))
                     {
-                        found.Add(make(place, text));
+                        found.Add(make(index, text));
                     }
                 }
             }
@@ -94,46 +94,46 @@ internal sealed class MessageSearch(
 
     /// <summary>Uses the index to find the messages that must be read, and which of them are not indexed yet.</summary>
     private async ValueTask<(int[] Places, IEnumerable<FolderMessage> Missing)> NarrowAsync(
-        MailboxId mailbox, TermQuery query, FolderView view, int[] places)
+        MailboxId mailbox, TermQuery query, FolderView view, int[] indexes)
     {
-        if (places.Length <= FewMessages && places.Sum(place => (long)view[place].Octets) <= FewOctets)
+        if (indexes.Length <= FewMessages && indexes.Sum(position => (long)view[position].Octets) <= FewOctets)
         {
-            return (places, []);
+            return (indexes, []);
         }
 
         IndexVerdict[] verdicts;
         try
         {
             verdicts = await index.FindAsync(
-                mailbox, query, Array.ConvertAll(places, place => view[place].Body), CancellationToken.None)
+                mailbox, query, Array.ConvertAll(indexes, position => view[position].Body), CancellationToken.None)
                 .ConfigureAwait(false);
         }
         catch (StoreUnavailableException failed)
         {
             // The index is only an optimization. Its query may time out while bodies can still be read.
             MessagesLog.StoreUnavailable(log, failed.Message);
-            return (places, []);
+            return (indexes, []);
         }
 
         return (
-            [.. places.Where((_, at) => verdicts[at] != IndexVerdict.RuledOut)],
-            places.Where((_, at) => verdicts[at] == IndexVerdict.NotIndexed).Select(place => view[place]));
+            [.. indexes.Where((_, at) => verdicts[at] != IndexVerdict.RuledOut)],
+            indexes.Where((_, at) => verdicts[at] == IndexVerdict.NotIndexed).Select(position => view[position]));
     }
 
     private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadHeadsAsync(
-        FolderView view, int[] places, TextsAhead ahead)
+        FolderView view, int[] indexes, TextsAhead ahead)
     {
         var isLookedUp = false;
-        for (var i = 0; i < places.Length; i++)
+        for (var i = 0; i < indexes.Length; i++)
         {
-            var message = view[places[i]];
+            var message = view[indexes[i]];
             var head = cache.FindHead(message.Body);
             if (head is null && !isLookedUp)
             {
                 isLookedUp = true;
                 await cache.LookUpAsync(
                     CachedText.Envelope,
-                    [.. places.Skip(i).Select(place => view[place].Body).Where(body => cache.FindHead(body) is null)])
+                    [.. indexes.Skip(i).Select(index => view[index].Body).Where(body => cache.FindHead(body) is null)])
                     .ConfigureAwait(false);
             }
 
@@ -143,7 +143,7 @@ internal sealed class MessageSearch(
                 head ??= cache.FindHead(message.Body) ?? await cache.ReadHeadAsync(
                     message,
                     await ahead.OpenAsync(message, Wanted(
-                        view, places.Skip(i).Where(place => cache.FindHead(view[place].Body) is null),
+                        view, indexes.Skip(i).Where(index => cache.FindHead(view[index].Body) is null),
                         SearchDepth.Header)).ConfigureAwait(false)).ConfigureAwait(false);
                 text = head?.Searched;
             }
@@ -154,22 +154,22 @@ internal sealed class MessageSearch(
 
             if (text is not null)
             {
-                yield return (places[i], text);
+                yield return (indexes[i], text);
             }
         }
     }
 
     private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadTextsAsync(
-        FolderView view, int[] places, SearchDepth depth, TextsAhead ahead)
+        FolderView view, int[] indexes, SearchDepth depth, TextsAhead ahead)
     {
-        for (var i = 0; i < places.Length; i++)
+        for (var i = 0; i < indexes.Length; i++)
         {
-            var message = view[places[i]];
+            var message = view[indexes[i]];
             SearchedMessage? text;
             try
             {
                 text = await SearchedMessage.ReadAsync(
-                    await ahead.OpenAsync(message, Wanted(view, places.Skip(i), depth)).ConfigureAwait(false), depth)
+                    await ahead.OpenAsync(message, Wanted(view, indexes.Skip(i), depth)).ConfigureAwait(false), depth)
                     .ConfigureAwait(false);
             }
             catch (StoreUnavailableException failure) when (failure.IsBodyLost())
@@ -179,7 +179,7 @@ internal sealed class MessageSearch(
 
             if (text is not null)
             {
-                yield return (places[i], text);
+                yield return (indexes[i], text);
             }
         }
     }
@@ -189,10 +189,10 @@ internal sealed class MessageSearch(
         await SearchedMessage.ReadAsync(await MessageText.OfLostAsync(bodies, message).ConfigureAwait(false), depth)
             .ConfigureAwait(false);
 
-    private static IEnumerable<BodyBeginning> Wanted(FolderView view, IEnumerable<int> places, SearchDepth depth)
+    private static IEnumerable<BodyBeginning> Wanted(FolderView view, IEnumerable<int> indexes, SearchDepth depth)
     {
-        var most = depth == SearchDepth.Header ? MessageText.HeaderOctets : int.MaxValue;
-        return places.Select(
-            place => new BodyBeginning(view[place].Body, (int)Math.Min(view[place].Octets, most)));
+        var max = depth == SearchDepth.Header ? MessageText.HeaderOctets : int.MaxValue;
+        return indexes.Select(
+            index => new BodyBeginning(view[index].Body, (int)Math.Min(view[index].Octets, max)));
     }
 }

@@ -65,7 +65,7 @@ internal sealed record MessageStructure(
 
     private static MessagePart Place(MimeEntity entity, MimeTree tree, long length)
     {
-        if (tree.PlaceOf(entity) is not { } place)
+        if (tree.OffsetsOf(entity) is not { } offsets)
         {
             return new(0, length, length, [], null);
         }
@@ -73,12 +73,12 @@ internal sealed record MessageStructure(
         ImmutableArray<MessagePart> parts = entity switch
         {
             // Clients cannot parse an empty multipart, so its body is presented as its only part.
-            Multipart { Count: 0 } => [new(place.BeginOffset, place.HeadersEndOffset, place.EndOffset, [], null)],
+            Multipart { Count: 0 } => [new(offsets.BeginOffset, offsets.HeadersEndOffset, offsets.EndOffset, [], null)],
             Multipart multipart => [.. multipart.Select(part => Place(part, tree, length))],
             _ => [],
         };
         return new(
-            place.BeginOffset, place.HeadersEndOffset, place.EndOffset, parts,
+            offsets.BeginOffset, offsets.HeadersEndOffset, offsets.EndOffset, parts,
             entity is MimeKit.MessagePart { Message.Body: { } body } && HasPartsOfItsOwn(tree.HeaderOf(entity))
                 ? Place(body, tree, length) : null,
             tree.HeaderOf(entity).Encoding);

@@ -13,22 +13,22 @@ internal sealed class MimeTree
     /// <summary>
     /// The maximum nesting depth. A deeper part is listed with its type, but its children are not parsed.
     /// </summary>
-    private const int DepthMost = 64;
+    private const int DepthMax = 64;
 
     /// <summary>The maximum number of parts. Each takes about 2 KB while the tree is in memory.</summary>
-    private const int PartsMost = 20_000;
+    private const int PartsMax = 20_000;
 
     /// <summary>
     /// Limits the bytes that the parser holds in memory: everything but part bodies, so mainly headers.
     /// </summary>
-    private const int HeldOctetsMost = 4 * 1024 * 1024;
+    private const int HeldOctetsMax = 4 * 1024 * 1024;
 
     /// <summary>Limits one header with its preamble, because parsing time is quadratic in a field's length.</summary>
-    private const int HeaderOctetsMost = HeaderText.OctetsMost + (64 * 1024);
+    private const int HeaderOctetsMax = HeaderText.OctetsMax + (64 * 1024);
 
     private readonly MessageText _text;
     private readonly Dictionary<MimeEntity, PartHeader> _headers = new(ReferenceEqualityComparer.Instance);
-    private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _places = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<MimeEntity, MimeEntityEndEventArgs> _offsets = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<MimeEntity, int> _lines = new(ReferenceEqualityComparer.Instance);
     private long _textOctets;
     private bool _isInText;
@@ -51,10 +51,10 @@ internal sealed class MimeTree
     /// <exception cref="FormatException">The message cannot be parsed or exceeds the limits.</exception>
     public static async ValueTask<MimeTree> ReadAsync(MessageText text)
     {
-        var header = await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) ?? default;
+        var header = await text.ReadHeaderAsync(HeaderText.OctetsMax).ConfigureAwait(false) ?? default;
         var tree = new MimeTree(text, HeaderText.Shorten(header));
         var options = ParserOptions.Default.Clone();
-        options.MaxMimeDepth = DepthMost;
+        options.MaxMimeDepth = DepthMax;
         await using var stream = new MessageStream(text, tree.CheckLimits);
 
         // MimeKit refuses a message that does not begin with a field.
@@ -68,7 +68,7 @@ internal sealed class MimeTree
         };
         parser.MimeEntityEnd += (_, end) =>
         {
-            tree._places[end.Entity] = end;
+            tree._offsets[end.Entity] = end;
             tree._textOctets += tree._isInText ? tree.OctetsOf(end.Entity) : 0;
             (tree._isInText, tree._lastBorder) = (false, stream.Position);
         };
@@ -83,11 +83,11 @@ internal sealed class MimeTree
         entity is TextPart or Multipart { Count: 0 } || (entity is MimePart && HeaderOf(entity).Is("text"));
 
     /// <summary>Returns a part's offsets, or null if it has none, like the body of a header-only message.</summary>
-    public MimeEntityEndEventArgs? PlaceOf(MimeEntity entity) => _places.GetValueOrDefault(entity);
+    public MimeEntityEndEventArgs? OffsetsOf(MimeEntity entity) => _offsets.GetValueOrDefault(entity);
 
     /// <summary>Returns the size of a part's body before decoding, in bytes.</summary>
     public long OctetsOf(MimeEntity entity) =>
-        PlaceOf(entity) is { } place ? place.EndOffset - place.HeadersEndOffset : 0;
+        OffsetsOf(entity) is { } offsets ? offsets.EndOffset - offsets.HeadersEndOffset : 0;
 
     /// <summary>
     /// Returns the line count of a text or attached message. Call <see cref="CountLinesAsync"/> first.
@@ -98,24 +98,24 @@ internal sealed class MimeTree
     public async ValueTask CountLinesAsync()
     {
         var last = new byte[1];
-        foreach (var (entity, place) in _places)
+        foreach (var (entity, offsets) in _offsets)
         {
             if (OctetsOf(entity) > 0 && (entity is Multipart { Count: 0 }
                 || HeaderOf(entity).Is("text") || HeaderOf(entity).Is("message")))
             {
-                _ = await _text.ReadAsync(place.EndOffset - 1, last).ConfigureAwait(false);
-                _lines[entity] = Math.Max(place.Lines - (last[0] == '\n' ? 0 : 1), 0);
+                _ = await _text.ReadAsync(offsets.EndOffset - 1, last).ConfigureAwait(false);
+                _lines[entity] = Math.Max(offsets.Lines - (last[0] == '\n' ? 0 : 1), 0);
             }
         }
     }
 
     /// <summary>Returns a part's text, decoded from its transfer encoding and charset.</summary>
-    /// <param name="octetsMost">The maximum number of stored bytes to read.</param>
-    public async ValueTask<string> ReadTextAsync(MimeEntity part, int octetsMost)
+    /// <param name="octetsMax">The maximum number of stored bytes to read.</param>
+    public async ValueTask<string> ReadTextAsync(MimeEntity part, int octetsMax)
     {
-        var octets = new byte[Math.Min(OctetsOf(part), octetsMost)];
+        var octets = new byte[Math.Min(OctetsOf(part), octetsMax)];
         var count = octets.Length == 0
-            ? 0 : await _text.ReadAsync(PlaceOf(part)!.HeadersEndOffset, octets).ConfigureAwait(false);
+            ? 0 : await _text.ReadAsync(OffsetsOf(part)!.HeadersEndOffset, octets).ConfigureAwait(false);
         var header = HeaderOf(part);
         var bytes = new TransferDecoder(header.Encoding ?? ContentEncoding.Default).Decode(
             octets, Math.Max(count, 0), isLast: count == OctetsOf(part), out _);
@@ -139,8 +139,8 @@ internal sealed class MimeTree
 
     private void CheckLimits(long position)
     {
-        if (_places.Count > PartsMost || (!_isInText
-            && (position - _textOctets > HeldOctetsMost || position - _lastBorder > HeaderOctetsMost)))
+        if (_offsets.Count > PartsMax || (!_isInText
+            && (position - _textOctets > HeldOctetsMax || position - _lastBorder > HeaderOctetsMax)))
         {
             throw new FormatException("The message has too many MIME parts, or their headers are too large.");
         }

@@ -19,7 +19,7 @@ internal sealed class SearchAnswers(
             return question switch
             {
                 ImapEffect.Search search => new Found(
-                    await FindAsync(search.Keys, search.View, static (place, _) => place).ConfigureAwait(false)),
+                    await FindAsync(search.Keys, search.View, static (index, _) => index).ConfigureAwait(false)),
                 ImapEffect.Sort sort => await SortAsync(sort).ConfigureAwait(false),
                 _ => await ThreadAsync((ImapEffect.Thread)question).ConfigureAwait(false),
             };
@@ -33,7 +33,7 @@ internal sealed class SearchAnswers(
     private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
     {
         var found = await FindAsync(
-            sort.Keys, sort.View, (place, text) => MessageOrder.Keys(sort.View[place], place, text, sort.Order),
+            sort.Keys, sort.View, (index, text) => MessageOrder.Keys(sort.View[index], index, text, sort.Order),
             MessageOrder.DepthOf(sort.Order)).ConfigureAwait(false);
         return new(MessageOrder.Sort(found, sort.Order));
     }
@@ -41,18 +41,18 @@ internal sealed class SearchAnswers(
     private async ValueTask<Threads> ThreadAsync(ImapEffect.Thread thread)
     {
         var found = await FindAsync(
-            thread.Keys, thread.View, (place, text) => MessageOrder.Summary(thread.View[place], place, text!),
+            thread.Keys, thread.View, (index, text) => MessageOrder.Summary(thread.View[index], index, text!),
             SearchDepth.Header).ConfigureAwait(false);
         return new(thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
     }
 
     private async ValueTask<ImmutableArray<T>> FindAsync<T>(
-        SearchKey.And keys, FolderView view, Func<int, SearchedMessage?, T> make, SearchDepth least = SearchDepth.View)
+        SearchKey.And keys, FolderView view, Func<int, SearchedMessage?, T> make, SearchDepth min = SearchDepth.View)
     {
         // Cached header fields are faster to search without the full-text index.
         var isIndexed = !keys.LooksOnlyAt(MessageHead.HasField)
             && await tenants.HasSearchIndexAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
-        return await messages.FindAsync(keys, view, isIndexed ? mailbox : null, make, deadline, least)
+        return await messages.FindAsync(keys, view, isIndexed ? mailbox : null, make, deadline, min)
             .ConfigureAwait(false);
     }
 }

@@ -6,17 +6,17 @@ namespace MailCluster.Messages;
 /// <param name="gone">Cancelled when the client has closed its side of the connection.</param>
 internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
 {
-    public static readonly TimeSpan TimeMost = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(2);
 
     /// <summary>The limit after a half-close: a script may close its side and still read the responses.</summary>
-    private static readonly TimeSpan TimeMostWhenGone = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TimeMaxAfterDisconnect = TimeSpan.FromSeconds(2);
 
     private readonly long _started = time.GetTimestamp();
 
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public void Check()
     {
-        if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMostWhenGone : TimeMost))
+        if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMaxAfterDisconnect : TimeMax))
         {
             throw new TimeoutException("The search exceeded its time limit.");
         }

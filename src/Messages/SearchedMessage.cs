@@ -13,7 +13,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     : ISearchedText
 {
     /// <summary>The maximum number of stored text bytes that are searched in one message.</summary>
-    private const int OctetsMost = 4 * 1024 * 1024;
+    private const int OctetsMax = 4 * 1024 * 1024;
 
     private static readonly SearchValues<string> LooseAt =
         SearchValues.Create([" @", "@ ", ")@", "@("], StringComparison.Ordinal);
@@ -43,7 +43,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     /// <summary>Returns null if the message was deleted.</summary>
     public static async ValueTask<SearchedMessage?> ReadAsync(MessageText text, SearchDepth depth)
     {
-        if (await text.ReadHeaderAsync(HeaderText.OctetsMost).ConfigureAwait(false) is not { } header)
+        if (await text.ReadHeaderAsync(HeaderText.OctetsMax).ConfigureAwait(false) is not { } header)
         {
             return null;
         }
@@ -93,7 +93,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         try
         {
             var tree = await MimeTree.ReadAsync(text).ConfigureAwait(false);
-            var (texts, left) = (new List<string>(), OctetsMost);
+            var (texts, left) = (new List<string>(), OctetsMax);
             var parts = new MimeIterator(tree.Message);
             while (left > 0 && parts.MoveNext())
             {
@@ -117,7 +117,7 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
         catch (FormatException)
         {
             // Search an unparsable message as a single text, which is also how FETCH presents it.
-            var octets = await text.ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + OctetsMost))
+            var octets = await text.ReadRangeAsync(header.Length, Math.Min(text.Length, header.Length + OctetsMax))
                 .ConfigureAwait(false);
             return MailText.Decode(octets, null, CharsetHints.OfHeader(header));
         }

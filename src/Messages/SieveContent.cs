@@ -94,7 +94,7 @@ internal sealed class SieveContent(IBodyStore bodies) : ISieveContent
                 children.Add(await AddAsync(attached.Message?.Body, () => HeaderText.Of(attached.Message))
                     .ConfigureAwait(false));
             }
-            else if (tree.PlaceOf(entity) is { HeadersEndOffset: var start })
+            else if (tree.OffsetsOf(entity) is { HeadersEndOffset: var start })
             {
                 var length = (int)Math.Min(_otherLeft, tree.OctetsOf(entity));
                 _otherLeft -= length;

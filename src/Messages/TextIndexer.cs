@@ -14,9 +14,9 @@ namespace MailCluster.Messages;
 internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<TextIndexer> log) : IAsyncDisposable
 {
     /// <summary>The maximum number of queued messages across all folders, at 64 bytes each.</summary>
-    internal const int WaitingMost = 256 * 1024;
+    internal const int WaitingMax = 256 * 1024;
 
-    private const int FoldersMost = 1024;
+    private const int FoldersMax = 1024;
     private const int MessagesPerWrite = 64;
 
     /// <summary>
@@ -39,11 +39,11 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, ILogger<T
     /// </summary>
     public void Add(MailboxId mailbox, FolderId folder, IEnumerable<FolderMessage> messages)
     {
-        FolderMessage[] some = [.. messages.Take(WaitingMost / 2)];
+        FolderMessage[] some = [.. messages.Take(WaitingMax / 2)];
         lock (_gate)
         {
-            var count = Math.Min(some.Length, (WaitingMost - _backlogs.Sum(static backlog => backlog.Waiting)) / 2);
-            if (count == 0 || _isStopped || _backlogs.Count == FoldersMost
+            var count = Math.Min(some.Length, (WaitingMax - _backlogs.Sum(static backlog => backlog.Waiting)) / 2);
+            if (count == 0 || _isStopped || _backlogs.Count == FoldersMax
                 || _backlogs.Any(backlog => backlog.Mailbox == mailbox && backlog.Folder == folder))
             {
                 return;

@@ -12,7 +12,7 @@ namespace MailCluster.Messages;
 internal sealed class TextsAhead(IBodyStore bodies)
 {
     private const int Octets = 256 * 1024;
-    private const int MessagesMost = 64;
+    private const int MessagesMax = 64;
 
     private readonly Queue<BodyBeginning> _read = new();
     private byte[]? _buffer;
@@ -60,7 +60,7 @@ internal sealed class TextsAhead(IBodyStore bodies)
         var (some, room) = (new List<BodyBeginning>(), Octets);
         foreach (var (body, octets) in wanted)
         {
-            if (some.Count == MessagesMost || (some.Count > 0 && octets > room))
+            if (some.Count == MessagesMax || (some.Count > 0 && octets > room))
             {
                 break;
             }

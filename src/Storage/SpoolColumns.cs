@@ -25,7 +25,7 @@ internal static class SpoolColumns
         new SpoolEnvelope(
             row.Text(5), row.Text(6), SpoolText.BodyKind(row.Text(7)), row.Number(8) != 0, TextOrNull(row, 9))
         {
-            Wishes = SpoolText.Wishes(
+            Wishes = SpoolText.ReadDsnOptions(
                 TextOrNull(row, 18), TextOrNull(row, 19), TextOrNull(row, 20), TextOrNull(row, 21)),
             Origin = origin,
             AliasTarget = TextOrNull(row, 25),

@@ -45,7 +45,7 @@ internal static class SpoolText
         _ => null,
     };
 
-    public static ReportWishes Wishes(
+    public static ReportWishes ReadDsnOptions(
         string? notify, string? originalRecipient, string? returned, string? envelopeId) =>
         notify is null && originalRecipient is null && returned is null && envelopeId is null
         ? ReportWishes.None
@@ -71,7 +71,7 @@ internal static class SpoolText
     public static OtherRecipient[]? Others(string? text) => text?.Split('\n')
         .Select(static line => Array.ConvertAll(line.Split(' '), Uri.UnescapeDataString))
         .Select(static parts => new OtherRecipient(
-            parts[0], Wishes(parts[1], null, null, null).Notify, parts[2].Length == 0 ? null : parts[2])
+            parts[0], ReadDsnOptions(parts[1], null, null, null).Notify, parts[2].Length == 0 ? null : parts[2])
         {
             AliasTarget = parts is [_, _, _, { Length: > 0 } target, ..] ? target : null,
         }).ToArray();

@@ -40,11 +40,11 @@ internal sealed class RegionNode : IShardResidents, IFenceTaker, IAsyncDisposabl
             tables, new NodeRegistration(name, _endpoint.ToString(), "1", WireFrames.Version),
             new MembershipOptions { LeaseDuration = LeaseDuration, LeavePatience = TimeSpan.FromSeconds(4) }, time,
             new ClusterMetrics(_meters), log);
-        Relay = new EntityRelay(_local, Member.Homes, Links, new RelayOptions(), new AskMetrics(_meters), log);
+        Relay = new EntityRelay(_local, Member.Owners, Links, new RelayOptions(), new AskMetrics(_meters), log);
         _entities = new ShardActors(_local) { Relay = Relay, Passivate = MailRegion.Passivate };
         Mailboxes = new MailboxRegion(
             _entities, mail, mail, new MailboxOptions { OpenDeadline = TimeSpan.FromMinutes(1) },
-            new MailboxMetrics(_meters), log, homes: Member.Homes);
+            new MailboxMetrics(_meters), log, homes: Member.Owners);
         Maildrops = new Maildrops(Mailboxes, new MaildropLinkOptions(), new MaildropMetrics(_meters));
         var patient = new SourceLimitOptions
         {
@@ -74,16 +74,16 @@ internal sealed class RegionNode : IShardResidents, IFenceTaker, IAsyncDisposabl
     public int ShardGroups =>
         Enumerable.Range(0, ShardGroup.Count).Count(number => Owns(new ShardGroup(number).Shards[0]));
 
-    public bool Owns(ShardId shard) => Member.Homes.Find(shard).Kind == HomeKind.Here;
+    public bool Owns(ShardId shard) => Member.Owners.Find(shard).Kind == HomeKind.Here;
 
     public async Task StartAsync()
     {
         var self = await Member.JoinAsync(CancellationToken.None);
         var table = await Member.ReadFirstAsync(CancellationToken.None);
-        var place = new ClusterPlace(
+        var identity = new ClusterIdentity(
             new ClusterAddress(_endpoint, _endpoint.ToString(), IsTls: false), new(table.Cluster, self, _name),
             NodeSetup.Of(_local), _entities);
-        await Member.StartAsync(new ClusterSystems(place, Links), new ShardResidents(this, Limits.Residents!), this);
+        await Member.StartAsync(new ClusterSystems(identity, Links), new ShardResidents(this, Limits.Residents!), this);
     }
 
     public void NodesChanged(ImmutableArray<NodeRow> nodes)

@@ -38,7 +38,7 @@ public sealed class TwoNodes : IAsyncLifetime
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while (!new[] { One, Two }.All(node => node.Links.Region is not null && node.ShardGroups == 64
-            && node.Member.Homes.Table!.Shards.All(shard => shard.Owner is not null)))
+            && node.Member.Owners.Table!.Shards.All(shard => shard.Owner is not null)))
         {
             await looks.WaitForNextTickAsync(limit.Token);
         }
@@ -51,7 +51,7 @@ public sealed class TwoNodes : IAsyncLifetime
 public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoNodes>
 {
     private const string Gateway = "gateway";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Often = TimeSpan.FromMilliseconds(20);
     private static int s_unused;
 
@@ -83,9 +83,9 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         cluster.Mail.Fill(mailbox, Messages);
         var stream = Assert.IsType<MailboxProtocol.SnapshotStream>(
             await One.Mailboxes.AskAsync<MailboxProtocol.ISnapshotReply>(
-                mailbox, new MailboxProtocol.TakeSnapshot(), Patience, isRepeatable: true));
+                mailbox, new MailboxProtocol.TakeSnapshot(), Timeout, isRepeatable: true));
         var parts = stream.Parts.Source.RunWith(this.SinkProbe<MaildropPart>(), One.Links.Materializer);
-        parts.Request(1).ExpectNext(Patience);
+        parts.Request(1).ExpectNext(Timeout);
         parts.Cancel();
 
         var snapshot = (await One.Maildrops.OpenAsync(mailbox, default))!;
@@ -102,7 +102,7 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         var append = new MailboxChange.Put(FolderId.Inbox, [
             .. bodies.Select(body => new Shared.Mailboxes.Folders.PutMessage(body.Body, 60_000, 60_000, 0, 0, 0, [])),
         ]);
-        Assert.Equal(ChangeOutcome.Done, (await One.Mailboxes.ChangeAsync(mailbox, append, bodies, Patience)).Outcome);
+        Assert.Equal(ChangeOutcome.Done, (await One.Mailboxes.ChangeAsync(mailbox, append, bodies, Timeout)).Outcome);
         Assert.Equal(new MaildropTotals(10, 600_000), await One.Maildrops.ShowAsync(mailbox, default));
     }
 
@@ -112,10 +112,10 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         var request = One.Relay.Pending.TryAdd(new PendingRequest(TestActor, default));
         One.Region.Tell(new EntityEnvelope(EntityAddress.Of(MailboxAt(Two)), new MailboxProtocol.JoinDelivery(request))
         {
-            From = One.Relay.Homes.Self,
+            From = One.Relay.Owners.Self,
             Request = request,
         });
-        Assert.Equal(AskFailure.NotHere, ((AskFailedException)ExpectMsg<Status.Failure>(Patience).Cause).Why);
+        Assert.Equal(AskFailure.NotHere, ((AskFailedException)ExpectMsg<Status.Failure>(Timeout).Cause).Why);
     }
 
     [Fact]
@@ -125,18 +125,18 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         var subscriber = CreateTestProbe();
         One.Relay.Handle<MailboxHasChanged>((_, changed) => subscriber.Tell(changed.Modseq));
         One.Relay.Tell(EntityAddress.Of(mailbox), new WatchMailbox { Mailbox = mailbox.Value });
-        subscriber.ExpectMsg(MailboxSubscribers.NewSubscription.Value, Patience);
+        subscriber.ExpectMsg(MailboxSubscribers.NewSubscription.Value, Timeout);
         Assert.DoesNotContain(mailbox, cluster.Mail.Loads);
 
         await BeginDelivery(Two, mailbox).Unit.Completion;
-        subscriber.ExpectMsg(1L, Patience);
+        subscriber.ExpectMsg(1L, Timeout);
     }
 
     [Fact]
     public async Task A_source_counts_the_connections_of_both_nodes_and_passivates_when_they_have_closed()
     {
         var source = SourceAt(Two);
-        var id = HomeKey.Of(source).ToEntityId();
+        var id = LimitKey.Of(source).ToEntityId();
         Assert.Equal(Admission.Admitted, await One.Limits.AdmitAsync(Gateway, source, 1, 2));
         Assert.Equal(Admission.Admitted, await Two.Limits.AdmitAsync(Gateway, source, 1, 2));
         Assert.Equal(Admission.TooMany, await One.Limits.AdmitAsync(Gateway, source, 2, 2));
@@ -144,7 +144,7 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
 
         One.Limits.Release(Gateway, source, 1);
         Two.Limits.Release(Gateway, source, 1);
-        AwaitAssert(() => Assert.DoesNotContain(id, EntitiesOf(Two)), Patience, Often);
+        AwaitAssert(() => Assert.DoesNotContain(id, EntitiesOf(Two)), Timeout, Often);
         Assert.Equal(Admission.Admitted, await One.Limits.AdmitAsync(Gateway, source, 3, 1));
     }
 
@@ -176,19 +176,19 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
             Assert.Equal(Admission.Admitted, await own.Two.Limits.AdmitAsync(Gateway, source, 1, 2));
             own.Mail.Hold();
             var delivery = BeginDelivery(own.Two, mailbox);
-            AwaitCondition(() => own.Mail.Held == 1, Patience, Often);
+            AwaitCondition(() => own.Mail.Held == 1, Timeout, Often);
 
             var drain = own.Two.Member.DrainAsync(CancellationToken.None);
-            AwaitCondition(() => !own.Two.Owns(ShardId.Of(mailbox)), Patience, Often);
+            AwaitCondition(() => !own.Two.Owns(ShardId.Of(mailbox)), Timeout, Often);
             var opening = own.One.Maildrops.OpenAsync(mailbox, default).AsTask();
             Assert.False(own.One.Owns(ShardId.Of(mailbox)));
             own.Mail.Resume();
 
             Assert.Equal(CommitOutcome.Committed, await delivery.Unit.Completion);
             Assert.Single((await opening)!.Messages);
-            Assert.True(await drain.WaitAsync(Patience));
+            Assert.True(await drain.WaitAsync(Timeout));
             Assert.Equal(Admission.TooMany, await own.One.Limits.AdmitAsync(Gateway, source, 2, 2));
-            Assert.Contains(HomeKey.Of(source).ToEntityId(), EntitiesOf(own.One));
+            Assert.Contains(LimitKey.Of(source).ToEntityId(), EntitiesOf(own.One));
         }
         finally
         {
@@ -221,6 +221,6 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         // Not the test actor, which is the implicit sender of whatever a node sends from the test's thread.
         var probe = CreateTestProbe();
         node.Region.Tell(GetShardRegionState.Instance, probe);
-        return [.. probe.ExpectMsg<CurrentShardRegionState>(Patience).Shards.SelectMany(shard => shard.EntityIds)];
+        return [.. probe.ExpectMsg<CurrentShardRegionState>(Timeout).Shards.SelectMany(shard => shard.EntityIds)];
     }
 }

@@ -84,8 +84,8 @@ public sealed class AdministratorDayTests : IDisposable
             Bob;bob@smith.example;"bob ""the"" builder; 2";
 
             """.ReplaceLineEndings("\r\n"));
-        string said = node.Admin("import", "users", users, "--tenant", "Smith & Sons");
-        Assert.Contains("2 users, 1 aliases and 1 new domains were imported", said, StringComparison.Ordinal);
+        string text = node.Admin("import", "users", users, "--tenant", "Smith & Sons");
+        Assert.Contains("2 users, 1 aliases and 1 new domains were imported", text, StringComparison.Ordinal);
         MoveMail(node, Ann);
         MoveMail(node, "bob@smith.example");
     }

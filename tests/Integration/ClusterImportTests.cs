@@ -28,8 +28,8 @@ public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<Sha
         // With four mailboxes, at least one is owned by a node other than the one that is asked.
         foreach (int user in shared.TakeUsers(Users))
         {
-            string said = Import(cluster, 1 + (user % Nodes), user, mbox);
-            Assert.Contains($"{Messages} messages", said, StringComparison.Ordinal);
+            string text = Import(cluster, 1 + (user % Nodes), user, mbox);
+            Assert.Contains($"{Messages} messages", text, StringComparison.Ordinal);
             for (int node = 1; node <= Nodes; node++)
             {
                 List<StoredMessage> there = cluster[node].Mailbox(user);

@@ -211,7 +211,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
                 || !open.Ask("RSET").StartsWith("250", StringComparison.Ordinal),
             "MAIL is refused for the time being");
         // Until its lease expires, the owning node serves the mailbox from memory.
-        Until.True(() => IsTurnedAway(cluster[2]), "a login is refused for the time being");
+        Until.True(() => IsRejected(cluster[2]), "a login is refused for the time being");
 
         // No other node could serve the clients, so all nodes stay in service and reply with a temporary error.
         for (int node = 1; node <= Nodes; node++)
@@ -364,7 +364,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             && pop3.Ask($"PASS {Node.Password(user)}").StartsWith("+OK", StringComparison.Ordinal);
     }
 
-    private static bool IsTurnedAway(Node node)
+    private static bool IsRejected(Node node)
     {
         using Dialogue pop3 = Dialogue.Connect(node.Pop3);
         if (!pop3.ReadReply().StartsWith("+OK", StringComparison.Ordinal))

@@ -25,10 +25,10 @@ public sealed class ImapImportTests : IDisposable
 
         Assert.Contains("5 messages", Import(node, dovecot, 0, "--dry-run").Output, StringComparison.Ordinal);
         Assert.Empty(node.Mailbox(1));
-        string said = Import(node, dovecot, 0).Output;
+        string text = Import(node, dovecot, 0).Output;
 
-        Assert.Contains("5 messages", said, StringComparison.Ordinal);
-        Assert.DoesNotContain("UIDVALIDITY", said, StringComparison.Ordinal);
+        Assert.Contains("5 messages", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("UIDVALIDITY", text, StringComparison.Ordinal);
         AssertSame(dovecot, node, user);
         node.Deliver(1, "Subject: ours\r\n\r\nbody\r\n");
         dovecot.Save(user, "Subject: late\r\n\r\nbody\r\n");

@@ -16,7 +16,7 @@ namespace MailCluster.Integration;
 public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
 {
     /// <summary>The longest wait for an unsolicited response. Only a failing test waits this long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -187,10 +187,10 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
 
         void Hear(string what, Action cause)
         {
-            using CancellationTokenSource done = new(Patience);
+            using CancellationTokenSource done = new(Timeout);
             Task idling = idle.IdleAsync(done.Token, Token);
             cause();
-            Until.True(() => idling.IsCompleted || IsHeard(what), what, Patience);
+            Until.True(() => idling.IsCompleted || IsHeard(what), what, Timeout);
             done.Cancel();
             idling.GetAwaiter().GetResult();
         }
@@ -226,7 +226,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
         Assert.Equal(((TextPart)letters[7].Body!).Text, ((TextPart)inbox.GetMessage(7, Token).Body!).Text.TrimEnd());
 
         // Wait long enough for the server to release the idle compressor.
-        using CancellationTokenSource done = new(Patience);
+        using CancellationTokenSource done = new(Timeout);
         Task idling = client.IdleAsync(done.Token, Token);
         Assert.False(idling.Wait(2500, Token));
         inbox.CountChanged += (_, _) => done.Cancel();

@@ -33,17 +33,17 @@ public sealed class ImportTests : IDisposable
         using Node node = Node.Start(new NodeSettings(_workplace));
         node.Deliver(1, "Subject: before\r\n\r\nours\r\n");
 
-        string said = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
+        string text = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
 
-        Assert.Contains($"{before.Count} messages", said, StringComparison.Ordinal);
+        Assert.Contains($"{before.Count} messages", text, StringComparison.Ordinal);
         List<StoredMessage> after = node.Mailbox(1);
         Assert.Equal(before.Select(message => message.Uidl), after.Skip(1).Select(message => message.Uidl));
         Assert.All(
             before.Zip(after.Skip(1)), pair => Assert.Equal(pair.First.Text, pair.Second.Text));
         node.Deliver(1, "Subject: after\r\n\r\nours\r\n");
         Delete(node.Pop3, user, Node.Password(1), 3);
-        said = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
-        Assert.Contains(" 0 messages", said, StringComparison.Ordinal);
+        text = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
+        Assert.Contains(" 0 messages", text, StringComparison.Ordinal);
         node.KillNow();
         using Node again = Node.Start(new NodeSettings(_workplace));
 
@@ -182,9 +182,9 @@ public sealed class ImportTests : IDisposable
 
         Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl", "--dry-run");
         Assert.Empty(node.Mailbox(1));
-        string said = Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl").Output;
-        Assert.Contains("3 messages", said, StringComparison.Ordinal);
-        Assert.Contains("2 messages had no usable POP3 unique-id", said, StringComparison.Ordinal);
+        string text = Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl").Output;
+        Assert.Contains("3 messages", text, StringComparison.Ordinal);
+        Assert.Contains("2 messages had no usable POP3 unique-id", text, StringComparison.Ordinal);
         Import(node, 0, "mbox", mbox, "--uidl-from", "x-uidl");
 
         List<StoredMessage> messages = node.Mailbox(1);
@@ -209,12 +209,12 @@ public sealed class ImportTests : IDisposable
         using Node node = Node.Start(settings);
         string token = File.ReadAllText(Path.Combine(_workplace.DataDirectory, "admin.token")).Trim();
 
-        string said = Tool.Run("curl", "-sS", "-H", $"Authorization: Bearer {token}", "-H",
+        string text = Tool.Run("curl", "-sS", "-H", $"Authorization: Bearer {token}", "-H",
             "Content-Type: multipart/mixed; boundary=b", "--data-binary", "--b--\r\n",
             $"{node.Http}admin/v1/mailboxes/{Node.User(1)}/messages");
 
-        Assert.Contains("\"status\":503", said, StringComparison.Ordinal);
-        Assert.Contains("is not accepting messages", said, StringComparison.Ordinal);
+        Assert.Contains("\"status\":503", text, StringComparison.Ordinal);
+        Assert.Contains("is not accepting messages", text, StringComparison.Ordinal);
     }
 
     [Fact]

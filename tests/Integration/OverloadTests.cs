@@ -28,7 +28,7 @@ public sealed class OverloadTests
         // Turn off CPU overload detection, because this test is about the store.
         settings.BackPressure["MaxTurnDelay"] = "00:00:00";
         using Node node = Node.Start(settings);
-        using Dialogue stranger = Dialogue.Smtp(node.Smtp);
+        using Dialogue outsider = Dialogue.Smtp(node.Smtp);
         using Dialogue user = Dialogue.Smtp(node.Endpoint("submissions"), tls: true);
         user.Ask($"AUTH PLAIN {Plain(1)}", "235");
 
@@ -46,7 +46,7 @@ public sealed class OverloadTests
             "a new stranger is turned away");
 
         // Open sessions continue, and local users can still connect.
-        Send(stranger, "sender@elsewhere.test");
+        Send(outsider, "sender@elsewhere.test");
         delivered++;
         using Dialogue other = Dialogue.Smtp(node.Endpoint("submissions"), tls: true);
         other.Ask($"AUTH PLAIN {Plain(2)}", "235");

@@ -52,8 +52,8 @@ public sealed class RestoreTests
         Assert.NotEqual(0, refused.ExitCode);
         Assert.Contains("mailcluster store accept-restore", refused.Output, StringComparison.Ordinal);
 
-        string said = Accept(settings);
-        Assert.Contains($"{Users + 1} mailboxes", said, StringComparison.Ordinal);
+        string text = Accept(settings);
+        Assert.Contains($"{Users + 1} mailboxes", text, StringComparison.Ordinal);
         using Node again = Node.Start(settings);
         Assert.Single(again.Mailbox(1));
         again.Deliver(1, "Subject: anew\r\n\r\nbody\r\n");
@@ -113,9 +113,9 @@ public sealed class RestoreTests
             Assert.Contains("mailcluster store accept-restore", refused.Output, StringComparison.Ordinal);
         }
 
-        string said = "";
+        string text = "";
         Until.True(
-            () => (said = Accept(cluster.Settings(2), mayFail: true)).Contains("mailboxes", StringComparison.Ordinal),
+            () => (text = Accept(cluster.Settings(2), mayFail: true)).Contains("mailboxes", StringComparison.Ordinal),
             "the leases that the dump had are over");
         cluster.StartNode(1);
         cluster.StartNode(2);

@@ -24,7 +24,7 @@ internal sealed class Clients(World world)
     private static readonly ImmutableArray<SourceKey> Sources =
     [
         .. Enumerable.Range(0, 65_536).Select(number => SourceKey.Of([10, 0, (byte)(number >> 8), (byte)number]))
-            .Where(source => HomeKey.Of(source).Shard.Number < World.Shards).Take(3),
+            .Where(source => LimitKey.Of(source).Shard.Number < World.Shards).Take(3),
     ];
 
     private long _connections;
@@ -115,7 +115,7 @@ internal sealed class Clients(World world)
         connection.Process.Post(() =>
         {
             if (world.Planted != Planted.LeakedPermit
-                || connection.Parts.Member.Homes.Find(HomeKey.Of(source).Shard).Kind != HomeKind.Moving)
+                || connection.Parts.Member.Owners.Find(LimitKey.Of(source).Shard).Kind != HomeKind.Moving)
             {
                 connection.Parts.Limits.Release(Binding, source, connection.Number);
             }

@@ -17,7 +17,7 @@ namespace MailCluster.Simulation;
 internal sealed class FolderClients(World world)
 {
     /// <summary>Longer than the interval at which a node renews its subscriptions, plus the longest retry.</summary>
-    private static readonly TimeSpan IdlePatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     private readonly List<Session> _idlers = [];
     private readonly RecentMarks _marks = new(world.Scheduler.Time);
@@ -65,7 +65,7 @@ internal sealed class FolderClients(World world)
     {
         if (_idlers.Exists(IsBehind))
         {
-            await world.WaitAsync(IdlePatience);
+            await world.WaitAsync(IdleTimeout);
         }
 
         if (_idlers.Find(IsBehind) is { } session)

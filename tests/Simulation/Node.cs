@@ -40,7 +40,7 @@ internal sealed class Node
     /// <summary>Null until the node has joined the cluster.</summary>
     public NodeParts? Parts { get; private set; }
 
-    public NodeId Id => Parts?.Member.Homes.Self.Id ?? default;
+    public NodeId Id => Parts?.Member.Owners.Self.Id ?? default;
 
     public bool IsLeaving { get; private set; }
 
@@ -148,7 +148,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     /// <summary>Limits the backoff to a time that a run can wait for.</summary>
     private static readonly SpoolOptions SpoolPaces = new() { MaxBackoff = TimeSpan.FromSeconds(5) };
 
-    private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(20);
 
     private readonly World _world;
     private readonly SimulatedProcess _process;
@@ -199,14 +199,14 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         var (meters, log, time) = (_world.Meters, _log, _process.Time);
         Store = new NodeStore(_world.Database, _process, peer, _chance) { IsCutOff = _isCutOff };
         var system = SimulatedActors.Start(_process.Post, time, log, meters);
-        var transport = new SimulatedTransport(_world.Network, peer, Member.Homes, system, meters, log)
+        var transport = new SimulatedTransport(_world.Network, peer, Member.Owners, system, meters, log)
         {
             Process = _process.Deliver,
         };
         _links = new NodeLinks(_world.Network, transport, _process);
         var shards = transport.Entities;
         var region = new MailboxRegion(
-            shards, Store, Store.Committer, new MailboxOptions(), new MailboxMetrics(meters), log, null, Member.Homes);
+            shards, Store, Store.Committer, new MailboxOptions(), new MailboxMetrics(meters), log, null, Member.Owners);
         Maildrops = new Maildrops(region, new MaildropLinkOptions(), new MaildropMetrics(meters));
         Folders = new OpenFolders(new NodeFolderStore(Store, _world.Database.Rows), region);
         var spool = new Spool(system, region, Store, SpoolPaces, new SpoolMetrics(meters), log);
@@ -227,10 +227,10 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public void Expect(ImmutableArray<NodeRow> others) => _links!.Expect(others);
 
-    public Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes)
+    public Task<IClusterSystem> StartAsync(MemberDependencies dependencies, NodeLease lease, ShardOwners owners)
     {
         _links!.Take(lease.Self);
-        return Task.FromResult(_world.Sharding.Start(parts, lease, homes));
+        return Task.FromResult(_world.Sharding.Start(dependencies, lease, owners));
     }
 
     /// <summary>The links close before the node leaves the Akka cluster.</summary>
@@ -252,10 +252,10 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public async Task<bool> DrainAsync()
     {
-        using var patience = new CancellationTokenSource(DrainPatience, _process.Time);
-        var isDrained = await Member.DrainAsync(patience.Token);
-        await _world.Permits.ClosedAsync(_process, patience.Token);
-        while (Commands > 0 && !patience.IsCancellationRequested)
+        using var timeout = new CancellationTokenSource(DrainTimeout, _process.Time);
+        var isDrained = await Member.DrainAsync(timeout.Token);
+        await _world.Permits.ClosedAsync(_process, timeout.Token);
+        while (Commands > 0 && !timeout.IsCancellationRequested)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(50), _process.Time);
         }

@@ -7,7 +7,7 @@ namespace MailCluster.Simulation;
 /// <summary>The cluster links of one process. They are recreated when the node gets a new incarnation.</summary>
 internal sealed class NodeLinks(SimulatedNetwork network, SimulatedTransport transport, SimulatedProcess process)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<NodeId, (NodePeer Peer, long Since)> _unheard = [];
     private ImmutableArray<NodeRow> _expected = [];
@@ -15,7 +15,7 @@ internal sealed class NodeLinks(SimulatedNetwork network, SimulatedTransport tra
     /// <summary>The nodes whose link has been down long enough to consider them unreachable.</summary>
     public ImmutableArray<NodePeer> Silent =>
     [
-        .. _unheard.Values.Where(other => process.Time.GetElapsedTime(other.Since) > Patience)
+        .. _unheard.Values.Where(other => process.Time.GetElapsedTime(other.Since) > Timeout)
             .Select(static other => other.Peer),
     ];
 

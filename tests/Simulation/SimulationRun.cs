@@ -8,7 +8,7 @@ internal static class SimulationRun
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
 
     /// <summary>The virtual time after which an unanswered request is considered stuck.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None) =>
         Of(seed, new World(seed, trace, planted), static world => world.Faults.RunAsync(world.Chance.Split()));
@@ -35,10 +35,10 @@ internal static class SimulationRun
     private static async Task WatchAsync(World world, Task living)
     {
         var life = world.WatchAsync(living);
-        await await Task.WhenAny(life, world.Broken, world.WaitAsync(Patience));
+        await await Task.WhenAny(life, world.Broken, world.WaitAsync(Timeout));
         if (!life.IsCompleted)
         {
-            throw new InvariantBrokenException("end", $"After {Patience} somebody still waits for an answer.");
+            throw new InvariantBrokenException("end", $"After {Timeout} somebody still waits for an answer.");
         }
 
         if (world.Broken.IsCompleted)

@@ -138,7 +138,7 @@ internal sealed class World
     public int[] Shares() =>
     [
         .. Nodes.Where(node => !node.Process.IsDead).Select(node => Enumerable.Range(0, Plan.Shards / ShardGroup.Size)
-            .Count(group => node.Parts?.Member.Homes.Find(new ShardGroup(group).Shards[0]).Kind == HomeKind.Here)),
+            .Count(group => node.Parts?.Member.Owners.Find(new ShardGroup(group).Shards[0]).Kind == HomeKind.Here)),
     ];
 
     public void AddNode() => Nodes.Add(new Node(this, Nodes.Count + 1));

@@ -16,7 +16,7 @@ public sealed class PostgresServer : IDisposable
     public const string User = "mailcluster";
     public const string Password = "not-a-secret";
     private const int StartAttemptsMax = 5;
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60);
     private static readonly Lazy<PostgresServer> s_shared = new(() => new PostgresServer(InMemory(), []));
     private static readonly Lazy<PostgresServer> s_prepared = new(Prepare);
     private static readonly string? s_programs = FindPrograms();
@@ -302,7 +302,7 @@ public sealed class PostgresServer : IDisposable
         while (ExecuteAsync($"SELECT count(*) FROM pg_stat_replication WHERE sync_state = '{manner}'")
             .GetAwaiter().GetResult() is not 1L)
         {
-            if (TimeProvider.System.GetElapsedTime(began) > s_patience)
+            if (TimeProvider.System.GetElapsedTime(began) > s_timeout)
             {
                 throw new TimeoutException($"No standby follows: {File.ReadAllText(LogFile)}");
             }
@@ -383,7 +383,7 @@ public sealed class PostgresServer : IDisposable
                 connection.Open();
                 return true;
             }
-            catch (NpgsqlException) when (TimeProvider.System.GetElapsedTime(began) < s_patience)
+            catch (NpgsqlException) when (TimeProvider.System.GetElapsedTime(began) < s_timeout)
             {
                 _ = _postmaster.WaitForExit(TimeSpan.FromMilliseconds(20));
             }
@@ -403,14 +403,14 @@ public sealed class PostgresServer : IDisposable
 
             var children = ServerProcess.Children(running.Id);
             signal(running.Id);
-            if (!running.WaitForExit(s_patience))
+            if (!running.WaitForExit(s_timeout))
             {
                 throw new TimeoutException("PostgreSQL does not end.");
             }
 
             // A new server can start only after the last child has exited and released the shared memory.
             var began = TimeProvider.System.GetTimestamp();
-            while (children.Any(ServerProcess.IsAlive) && TimeProvider.System.GetElapsedTime(began) < s_patience)
+            while (children.Any(ServerProcess.IsAlive) && TimeProvider.System.GetElapsedTime(began) < s_timeout)
             {
                 _ = Thread.Yield();
             }

@@ -334,7 +334,7 @@ public sealed class AccountDirectory : IDisposable
                 // The next server might take a local part that the sender has chosen for a route to another domain.
                 if (_options.ForwardsElsewhere && (mayPassOn || !target.IsWildcard))
                 {
-                    expansion.AddElsewhere(target);
+                    expansion.AddRemote(target);
                 }
                 else
                 {
@@ -360,7 +360,7 @@ public sealed class AccountDirectory : IDisposable
             }
             else if (entry.Account is null && domain.Relay is not null && mayPassOn)
             {
-                expansion.AddElsewhere(target with { IsForRelayDomain = true });
+                expansion.AddRemote(target with { IsForRelayDomain = true });
             }
             else if (!expansion.Add(entry.Account, target))
             {
@@ -383,9 +383,10 @@ public sealed class AccountDirectory : IDisposable
 
         return expansion switch
         {
-            { Elsewhere.Count: > 0 } or { Mailboxes.Count: > 0 } => new RecipientVerdict.Local([.. expansion.Mailboxes])
+            { RemoteTargets.Count: > 0 } or { Mailboxes.Count: > 0 } =>
+                new RecipientVerdict.Local([.. expansion.Mailboxes])
             {
-                Elsewhere = expansion.Elsewhere.Count == 0 ? [] : expansion.RemoteTargetsOf(origin),
+                Elsewhere = expansion.RemoteTargets.Count == 0 ? [] : expansion.RemoteTargetsOf(origin),
                 Expansion = expansion.Details,
             },
             { MetSuspended: true } => Disabled,

@@ -16,7 +16,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
     private readonly Dictionary<SmtpPath, List<MailRoute>> _routes = [];
-    private readonly List<Target> _elsewhere = [];
+    private readonly List<Target> _remoteTargets = [];
     private Dictionary<MailboxId, TenantId>? _tenants;
     private Dictionary<MailboxId, string>? _tagged;
     private bool _leavesTenant;
@@ -26,7 +26,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
 
     /// <summary>The remote addresses, in the order found and without duplicates.</summary>
-    public IReadOnlyList<Target> Elsewhere => _elsewhere;
+    public IReadOnlyList<Target> RemoteTargets => _remoteTargets;
 
     /// <summary>Null if the alias neither leaves its tenant nor names a mailbox with a tag.</summary>
     public AliasResult? Details => _leavesTenant || _tagged is not null
@@ -125,11 +125,11 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         return true;
     }
 
-    public void AddElsewhere(in Target target)
+    public void AddRemote(in Target target)
     {
         if (_routes.TryAdd(target.Path, []))
         {
-            _elsewhere.Add(target);
+            _remoteTargets.Add(target);
         }
 
         _routes[target.Path].Add(target.Route);
@@ -140,7 +140,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     {
         var address = SmtpAddress.Write(new(origin.LocalPart, origin.Domain));
         var untagged = origin.TryWithoutTag(out var plain) ? plain : origin;
-        return [.. _elsewhere.Select(TargetOf)];
+        return [.. _remoteTargets.Select(TargetOf)];
 
         MailRoute WithCopy(MailRoute route) => route with { HasCopy = _seen.Contains(route.User.Mailbox) };
 

@@ -253,11 +253,11 @@ public sealed class PasswordVerifier : IDisposable
         AccountRecord? account, SaslStep.CheckPassword question, CancellationToken cancellationToken)
     {
         var since = _time.GetTimestamp();
-        var foreign = account?.ForeignHash is { } hash
+        var importedHash = account?.ForeignHash is { } hash
             ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value : null;
         var own = OwnKeys(account, question.User);
-        var lane = foreign is { NeedsMuchMemory: true } ? _largeLane : _lane;
-        var answer = lane.TryRun(() => Derive(account, own, foreign, question.Password));
+        var lane = importedHash is { NeedsMuchMemory: true } ? _largeLane : _lane;
+        var answer = lane.TryRun(() => Derive(account, own, importedHash, question.Password));
         if (answer is null)
         {
             return null;
@@ -268,12 +268,12 @@ public sealed class PasswordVerifier : IDisposable
         return derived;
     }
 
-    private Derived Derive(AccountRecord? account, ScramKeys own, ForeignHash? foreign, string password)
+    private Derived Derive(AccountRecord? account, ScramKeys own, ForeignHash? importedHash, string password)
     {
         var devices = account?.AppPasswords ?? [];
 
         // An account without any SCRAM credentials is checked only against its imported hash.
-        if (foreign is null || !devices.IsEmpty)
+        if (importedHash is null || !devices.IsEmpty)
         {
             var index = ScramSha256.IndexOfMatch([own, .. devices.Select(device => device.Keys)], password);
             if (index >= 0)
@@ -284,7 +284,7 @@ public sealed class PasswordVerifier : IDisposable
             }
         }
 
-        if (foreign is null || !foreign.Matches(password))
+        if (importedHash is null || !importedHash.Matches(password))
         {
             return new Derived(false, null, null);
         }

@@ -72,7 +72,7 @@ public sealed class AskMetrics
 
     internal void Waited() => _waits.Add(1);
 
-    internal void WrongHome() => _wrong.Add(1);
+    internal void WrongOwner() => _wrong.Add(1);
 
     internal void AnswerLost() => _unanswered.Add(1);
 

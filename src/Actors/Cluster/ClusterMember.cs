@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class ClusterMember : IAsyncDisposable
 {
-    private readonly MemberDependencies _parts;
+    private readonly MemberDependencies _dependencies;
     private readonly Joining _joining;
     private readonly TableWatch _watch;
     private readonly DeadNodes _dead;
@@ -37,22 +37,22 @@ internal sealed class ClusterMember : IAsyncDisposable
         IClusterStore store, NodeRegistration registration, MembershipOptions options, TimeProvider time,
         ClusterMetrics metrics, ILoggerFactory log)
     {
-        _parts = new(store, options, time, metrics, log.CreateLogger("MailCluster.Cluster"));
-        _joining = new(_parts, registration);
-        Homes = new(metrics);
-        _watch = new(_parts, WasRead);
+        _dependencies = new(store, options, time, metrics, log.CreateLogger("MailCluster.Cluster"));
+        _joining = new(_dependencies, registration);
+        Owners = new(metrics);
+        _watch = new(_dependencies, WasRead);
         _takers = new(time, options.LeaseDuration);
-        _dead = new(_parts, _watch.Hint);
+        _dead = new(_dependencies, _watch.Hint);
         store.Changed += _watch.Hint;
     }
 
     /// <summary>Raised once when another node or an administrator requests that this node drain and exit.</summary>
     public event Action? DrainRequested;
 
-    public ShardOwners Homes { get; }
+    public ShardOwners Owners { get; }
 
     /// <summary>Time until this node stops serving; negative if it already has. Null if it has no lease.</summary>
-    public TimeSpan? LeaseLeft => Homes.Lease?.Left;
+    public TimeSpan? LeaseLeft => Owners.Lease?.Left;
 
     /// <summary>True if the other nodes have taken over this node's shards and it has not rejoined yet.</summary>
     public bool IsGivenUp => _systems is not null && _system is null;
@@ -74,10 +74,11 @@ internal sealed class ClusterMember : IAsyncDisposable
     /// <exception cref="StoreUnavailableException">The database did not respond within the time allowed.</exception>
     public async Task<NodePeer> JoinAsync(CancellationToken cancellationToken)
     {
-        _parts.Metrics.Is(NodeState.Joining);
+        _dependencies.Metrics.Is(NodeState.Joining);
         Take(await _joining.JoinAsync(cancellationToken));
         _watching = _watch.RunAsync(_stop.Token);
-        _clock = _parts.Time.CreateTimer(_ => LookAtLease(), null, _parts.Options.PollEvery, _parts.Options.PollEvery);
+        _clock = _dependencies.Time.CreateTimer(
+            _ => LookAtLease(), null, _dependencies.Options.PollEvery, _dependencies.Options.PollEvery);
         return _held!.Lease.Self;
     }
 
@@ -86,12 +87,12 @@ internal sealed class ClusterMember : IAsyncDisposable
     /// </summary>
     public async Task<ClusterTable> ReadFirstAsync(CancellationToken cancellationToken)
     {
-        while (Homes.Table is null)
+        while (Owners.Table is null)
         {
-            await Task.Delay(_parts.Options.ReadPause, _parts.Time, cancellationToken);
+            await Task.Delay(_dependencies.Options.ReadPause, _dependencies.Time, cancellationToken);
         }
 
-        return Homes.Table;
+        return Owners.Table;
     }
 
     /// <summary>
@@ -102,9 +103,9 @@ internal sealed class ClusterMember : IAsyncDisposable
     public async Task StartAsync(IClusterSystems systems, IShardResidents residents, IFenceTaker fence)
     {
         (_systems, _fence) = (systems, fence);
-        Homes.House(residents);
+        Owners.House(residents);
         var held = _held!;
-        _living = LiveAsync(systems, held, await systems.StartAsync(_parts, held.Lease, Homes));
+        _living = LiveAsync(systems, held, await systems.StartAsync(_dependencies, held.Lease, Owners));
     }
 
     /// <summary>
@@ -115,7 +116,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     {
         if (Become(NodeState.Draining))
         {
-            ClusterLog.Draining(_parts.Log, CountOwn());
+            ClusterLog.Draining(_dependencies.Log, CountOwn());
             _ = WriteAsync(NodeState.Draining, _held);
         }
 
@@ -137,7 +138,7 @@ internal sealed class ClusterMember : IAsyncDisposable
 
         Cancel(_stop);
         _stopped.SetResult();
-        _parts.Store.Changed -= _watch.Hint;
+        _dependencies.Store.Changed -= _watch.Hint;
         if (_clock is { } clock)
         {
             await clock.DisposeAsync();
@@ -151,11 +152,11 @@ internal sealed class ClusterMember : IAsyncDisposable
         Cancel(_stopRenewing);
         if (_held is { } held && !held.Lost.IsCompletedSuccessfully)
         {
-            Homes.End();
+            Owners.End();
             await DownAsync(held.Lease);
         }
 
-        _parts.Metrics.Is(NodeState.Down);
+        _dependencies.Metrics.Is(NodeState.Down);
     }
 
     /// <summary>Runs the cluster's actor system, and replaces it after each rejoin, until the node stops.</summary>
@@ -171,7 +172,7 @@ internal sealed class ClusterMember : IAsyncDisposable
                 var isEmpty = CountOwn() == 0;
                 if (!isEmpty)
                 {
-                    Homes.End();
+                    Owners.End();
                     await DownAsync(held.Lease);
                 }
 
@@ -184,10 +185,10 @@ internal sealed class ClusterMember : IAsyncDisposable
             _membership = _membership == NodeMembership.Starting ? _membership : NodeMembership.Rejoining;
             IsCutOff |= held.Outside.Task.IsCompleted;
             held.Lease.End();
-            _parts.Metrics.Moved("lost", CountOwn());
-            Homes.End();
+            _dependencies.Metrics.Moved("lost", CountOwn());
+            Owners.End();
             await system.EndAsync(isPlanned: false);
-            if (State == NodeState.Draining || await BeginAnewAsync(systems) is not { } next)
+            if (State == NodeState.Draining || await RejoinAsync(systems) is not { } next)
             {
                 _drained.TrySetResult(false);
                 return;
@@ -214,7 +215,7 @@ internal sealed class ClusterMember : IAsyncDisposable
                 (_membership, IsCutOff) = (NodeMembership.Member, false);
                 if (Become(NodeState.Up))
                 {
-                    ClusterLog.Up(_parts.Log);
+                    ClusterLog.Up(_dependencies.Log);
                 }
 
                 _ = WriteAsync(NodeState.Up, held);
@@ -226,7 +227,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
         catch (Exception failure)
         {
-            ClusterLog.Fault(_parts.Log, failure);
+            ClusterLog.Fault(_dependencies.Log, failure);
         }
 
         var end = await ended;
@@ -238,13 +239,13 @@ internal sealed class ClusterMember : IAsyncDisposable
 
         if (end == held.Lost)
         {
-            ClusterLog.Lost(_parts.Log, held.Lease.Self.Incarnation.Value);
+            ClusterLog.Lost(_dependencies.Log, held.Lease.Self.Incarnation.Value);
         }
         else
         {
             if (end != held.Outside.Task)
             {
-                ClusterLog.TakenOut(_parts.Log);
+                ClusterLog.TakenOut(_dependencies.Log);
             }
 
             // Mark the node as down, so that its shards are freed without waiting for the lease to expire.
@@ -256,7 +257,7 @@ internal sealed class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>Joins again with a new lease and actor system; null if the node stops meanwhile.</summary>
-    private async Task<(HeldLease, IClusterSystem)?> BeginAnewAsync(IClusterSystems systems)
+    private async Task<(HeldLease, IClusterSystem)?> RejoinAsync(IClusterSystems systems)
     {
         _ = Become(NodeState.Joining);
         try
@@ -268,12 +269,12 @@ internal sealed class ClusterMember : IAsyncDisposable
                 try
                 {
                     await _fence.TakeAsync(held.Lease.Self);
-                    return (held, await systems.StartAsync(_parts, held.Lease, Homes));
+                    return (held, await systems.StartAsync(_dependencies, held.Lease, Owners));
                 }
                 catch (Exception failure) when (!_stop.IsCancellationRequested)
                 {
-                    ClusterLog.SystemFailed(_parts.Log, failure.Message);
-                    await Task.Delay(_parts.Options.RetryAfter * 5, _parts.Time, _stop.Token);
+                    ClusterLog.SystemFailed(_dependencies.Log, failure.Message);
+                    await Task.Delay(_dependencies.Options.RetryAfter * 5, _dependencies.Time, _stop.Token);
                 }
             }
         }
@@ -290,8 +291,8 @@ internal sealed class ClusterMember : IAsyncDisposable
     {
         _held = new HeldLease(lease, KeepAsync(lease));
         _outsideSince = 0;
-        Homes.Begin(lease);
-        ClusterLog.Joined(_parts.Log, lease.Self.Id.Value, lease.Self.Incarnation.Value);
+        Owners.Begin(lease);
+        ClusterLog.Joined(_dependencies.Log, lease.Self.Id.Value, lease.Self.Incarnation.Value);
         _watch.Hint();
     }
 
@@ -305,30 +306,30 @@ internal sealed class ClusterMember : IAsyncDisposable
         catch (OperationCanceledException)
         {
             // The node is stopping, which is not a lost lease. The lease expires or the node is marked as down.
-            await Task.Delay(Timeout.InfiniteTimeSpan, _parts.Time, CancellationToken.None);
+            await Task.Delay(Timeout.InfiniteTimeSpan, _dependencies.Time, CancellationToken.None);
         }
     }
 
     private void LookAtLease()
     {
-        var isGood = Homes.Lease is { IsGood: true };
-        if (Homes.Lease is null || isGood == Interlocked.Exchange(ref _wasGood, isGood))
+        var isGood = Owners.Lease is { IsGood: true };
+        if (Owners.Lease is null || isGood == Interlocked.Exchange(ref _wasGood, isGood))
         {
             return;
         }
 
-        ClusterLog.Good(_parts.Log, isGood, CountOwn());
-        Homes.LeaseTurned();
+        ClusterLog.Good(_dependencies.Log, isGood, CountOwn());
+        Owners.LeaseTurned();
     }
 
     private void WasRead(ClusterTable table, long began)
     {
-        if (table.Version < Homes.Table?.Version)
+        if (table.Version < Owners.Table?.Version)
         {
-            ClusterLog.SetBack(_parts.Log);
+            ClusterLog.SetBack(_dependencies.Log);
         }
 
-        var contradicted = Homes.WasRead(table, began);
+        var contradicted = Owners.WasRead(table, began);
         if (_held is not { Lease: { IsGoing: true } lease } held)
         {
             return;
@@ -345,7 +346,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         var own = table.Nodes.FirstOrDefault(node => node.Peer == lease.Self);
         if (own is { State: NodeState.Draining } && State == NodeState.Up && Become(NodeState.Draining))
         {
-            ClusterLog.DrainAsked(_parts.Log);
+            ClusterLog.DrainAsked(_dependencies.Log);
             DrainRequested?.Invoke();
         }
 
@@ -384,18 +385,18 @@ internal sealed class ClusterMember : IAsyncDisposable
             _ = ReportAsync(held.Lease, unreached);
         }
 
-        if (!Reachability.Outside(table.Nodes, _parts.Options.LeaseDuration / 2).Contains(held.Lease.Self))
+        if (!Reachability.Outside(table.Nodes, _dependencies.Options.LeaseDuration / 2).Contains(held.Lease.Self))
         {
             _outsideSince = 0;
             return;
         }
 
-        _outsideSince = _outsideSince == 0 ? _parts.Time.GetTimestamp() : _outsideSince;
+        _outsideSince = _outsideSince == 0 ? _dependencies.Time.GetTimestamp() : _outsideSince;
         // Nodes may detect a failure half a second apart. Acting sooner could make the wrong node leave.
-        if (_parts.Time.GetElapsedTime(_outsideSince) >= _parts.Options.LeaseDuration / 2
+        if (_dependencies.Time.GetElapsedTime(_outsideSince) >= _dependencies.Options.LeaseDuration / 2
             && held.Outside.TrySetResult())
         {
-            ClusterLog.Outside(_parts.Log, string.Join(", ", table.Nodes
+            ClusterLog.Outside(_dependencies.Log, string.Join(", ", table.Nodes
                 .Where(node => unreached.Contains(node.Id) || node.Unreached.Contains(held.Lease.Self.Id))
                 .Select(node => node.Name)));
         }
@@ -405,12 +406,12 @@ internal sealed class ClusterMember : IAsyncDisposable
     {
         try
         {
-            using var patience = _parts.Patience();
-            _ = await _parts.Store.ReportAsync(lease.Self, unreached, patience.Token);
+            using var timeout = _dependencies.Timeout();
+            _ = await _dependencies.Store.ReportAsync(lease.Self, unreached, timeout.Token);
         }
         catch (Exception failure)
         {
-            ClusterLog.StateFailed(_parts.Log, State, failure.Message);
+            ClusterLog.StateFailed(_dependencies.Log, State, failure.Message);
         }
         finally
         {
@@ -426,16 +427,16 @@ internal sealed class ClusterMember : IAsyncDisposable
             if ((_membership != NodeMembership.Member || _takers.MayLeave(table, lease.Self.Id))
                 && _drained.TrySetResult(true))
             {
-                ClusterLog.Drained(_parts.Log);
+                ClusterLog.Drained(_dependencies.Log);
             }
         }
         else if (_takers.IsInVain(table.Nodes, lease.Self.Id) && _drained.TrySetResult(false))
         {
-            ClusterLog.NobodyTakes(_parts.Log, left);
+            ClusterLog.NobodyTakes(_dependencies.Log, left);
         }
     }
 
-    private int CountOwn() => Homes.Table is { } table && _held is { } held
+    private int CountOwn() => Owners.Table is { } table && _held is { } held
         ? table.Shards.Count(row => row.Owner == held.Lease.Self)
         : 0;
 
@@ -452,7 +453,7 @@ internal sealed class ClusterMember : IAsyncDisposable
             return false;
         }
 
-        _parts.Metrics.Is(state);
+        _dependencies.Metrics.Is(state);
         return true;
     }
 
@@ -463,16 +464,16 @@ internal sealed class ClusterMember : IAsyncDisposable
         {
             try
             {
-                using var patience = _parts.Patience();
+                using var timeout = _dependencies.Timeout();
 
                 // False means that the lease is lost; the next renewal finds that out and handles it.
-                _ = await _parts.Store.SetStateAsync(held.Lease.Self, state, patience.Token);
+                _ = await _dependencies.Store.SetStateAsync(held.Lease.Self, state, timeout.Token);
                 return;
             }
             catch (Exception failure)
             {
-                ClusterLog.StateFailed(_parts.Log, state, failure.Message);
-                await Task.Delay(_parts.Options.RetryAfter, _parts.Time);
+                ClusterLog.StateFailed(_dependencies.Log, state, failure.Message);
+                await Task.Delay(_dependencies.Options.RetryAfter, _dependencies.Time);
             }
         }
     }
@@ -482,12 +483,12 @@ internal sealed class ClusterMember : IAsyncDisposable
         lease.End();
         try
         {
-            using var patience = _parts.Patience();
-            _ = await _parts.Store.SetStateAsync(lease.Self, NodeState.Down, patience.Token);
+            using var timeout = _dependencies.Timeout();
+            _ = await _dependencies.Store.SetStateAsync(lease.Self, NodeState.Down, timeout.Token);
         }
         catch (Exception failure)
         {
-            ClusterLog.LeaveFailed(_parts.Log, failure.Message);
+            ClusterLog.LeaveFailed(_dependencies.Log, failure.Message);
         }
     }
 

@@ -7,7 +7,7 @@ namespace MailCluster.Actors.Cluster;
 /// Marks nodes with expired leases as down and frees their shards in the database. The live node with the lowest id
 /// acts first and each further node waits a little longer, so no leader election is needed.
 /// </summary>
-internal sealed class DeadNodes(MemberDependencies parts, Action done)
+internal sealed class DeadNodes(MemberDependencies dependencies, Action done)
 {
     private readonly Dictionary<NodePeer, long> _seen = [];
     private bool _isUnderWay;
@@ -25,11 +25,11 @@ internal sealed class DeadNodes(MemberDependencies parts, Action done)
             && node.Id.CompareTo(lease.Self.Id) < 0);
         foreach (var peer in dead)
         {
-            _ = _seen.TryAdd(peer, parts.Time.GetTimestamp());
+            _ = _seen.TryAdd(peer, dependencies.Time.GetTimestamp());
 
             // After a database outage the peer may still recover, so wait until our own renewals are regular again.
             if (!Volatile.Read(ref _isUnderWay) && (lease.IsSteady || IsGone(table, peer))
-                && parts.Time.GetElapsedTime(_seen[peer]) >= parts.Options.ClaimStagger * rank)
+                && dependencies.Time.GetElapsedTime(_seen[peer]) >= dependencies.Options.ClaimStagger * rank)
             {
                 Volatile.Write(ref _isUnderWay, true);
                 _ = ClaimAsync(lease.Self, peer, table.Shards.Count(row => row.Owner == peer));
@@ -72,21 +72,21 @@ internal sealed class DeadNodes(MemberDependencies parts, Action done)
     {
         try
         {
-            using var patience = parts.Patience();
-            if (await parts.Store.ClaimAsync(self, dead, patience.Token))
+            using var timeout = dependencies.Timeout();
+            if (await dependencies.Store.ClaimAsync(self, dead, timeout.Token))
             {
-                parts.Metrics.Moved("claimed", shards);
-                ClusterLog.Claimed(parts.Log, dead.Id.Value, dead.Incarnation.Value, shards);
+                dependencies.Metrics.Moved("claimed", shards);
+                ClusterLog.Claimed(dependencies.Log, dead.Id.Value, dead.Incarnation.Value, shards);
             }
             else
             {
-                parts.Metrics.ClaimLost();
-                ClusterLog.ClaimRefused(parts.Log, dead.Id.Value);
+                dependencies.Metrics.ClaimLost();
+                ClusterLog.ClaimRefused(dependencies.Log, dead.Id.Value);
             }
         }
         catch (Exception failure)
         {
-            ClusterLog.ClaimFailed(parts.Log, dead.Id.Value, failure.Message);
+            ClusterLog.ClaimFailed(dependencies.Log, dead.Id.Value, failure.Message);
         }
 
         Volatile.Write(ref _isUnderWay, false);

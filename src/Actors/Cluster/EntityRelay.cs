@@ -22,17 +22,17 @@ internal sealed class EntityRelay
     private readonly OwnerWaits _waits;
 
     public EntityRelay(
-        ActorSystem system, IShardHomes homes, IClusterTransport transport, RelayOptions options, AskMetrics metrics,
+        ActorSystem system, IShardHomes owners, IClusterTransport transport, RelayOptions options, AskMetrics metrics,
         ILoggerFactory log)
     {
-        (System, Homes, Transport, _options, Metrics) = (system, homes, transport, options, metrics);
+        (System, Owners, Transport, _options, Metrics) = (system, owners, transport, options, metrics);
         Time = NodeSetup.Of(system).Time;
         Log = log.CreateLogger("MailCluster.Cluster");
         Pending = new PendingRequests(options);
-        _waits = new OwnerWaits(system, homes, options.WaitsMax);
+        _waits = new OwnerWaits(system, owners, options.WaitsMax);
         HandOffs = new HandOffs(this, options);
-        homes.Changed += _waits.HomesChanged;
-        homes.Changed += HandOffs.HomesChanged;
+        owners.Changed += _waits.OwnersChanged;
+        owners.Changed += HandOffs.OwnersChanged;
     }
 
     /// <summary>Raised, on any thread, when another node becomes reachable or unreachable.</summary>
@@ -44,7 +44,7 @@ internal sealed class EntityRelay
     /// <summary>The node's own actor system, which outlives the cluster's.</summary>
     public ActorSystem System { get; }
 
-    public IShardHomes Homes { get; }
+    public IShardHomes Owners { get; }
 
     public IClusterTransport Transport { get; }
 
@@ -72,10 +72,10 @@ internal sealed class EntityRelay
         EntityAddress to, object message, TimeSpan deadline, bool isRepeatable, KeyedWrite? write = null)
         where TReply : notnull
     {
-        var (since, seen) = (Time.GetTimestamp(), Homes.Find(to.Shard));
+        var (since, seen) = (Time.GetTimestamp(), Owners.Find(to.Shard));
         for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
-            var hint = Homes.Find(to.Shard);
+            var hint = Owners.Find(to.Shard);
             if (hint.Kind == HomeKind.Unknown)
             {
                 throw new AskFailedException(AskFailure.NotHere);
@@ -121,7 +121,7 @@ internal sealed class EntityRelay
         TimeSpan TimeLeft()
         {
             var elapsed = Time.GetElapsedTime(since);
-            if (elapsed >= deadline && elapsed + _options.Extension <= HandOffs.Patience
+            if (elapsed >= deadline && elapsed + _options.Extension <= HandOffs.Timeout
                 && message is not IOptionalRequest && HandOffs.MayDelay(to.Shard, seen))
             {
                 deadline = elapsed + _options.Extension;
@@ -142,7 +142,7 @@ internal sealed class EntityRelay
         EntityAddress to, object message, TimeSpan deadline, bool isRepeatedAfterMove = false, WriteKey? key = null)
         where TReply : notnull
     {
-        var (since, hint) = (Time.GetTimestamp(), Homes.Find(to.Shard));
+        var (since, hint) = (Time.GetTimestamp(), Owners.Find(to.Shard));
         var question = new Question<TReply>(System);
         var owner = hint.Kind == HomeKind.There ? hint.Peer : default;
         var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message))
@@ -163,7 +163,7 @@ internal sealed class EntityRelay
             var envelope = new EntityEnvelope(to, message)
             {
                 ReplyTo = question,
-                From = Homes.Self,
+                From = Owners.Self,
                 Request = number,
                 Key = key,
                 Deadline = After(deadline),
@@ -186,18 +186,18 @@ internal sealed class EntityRelay
     /// <summary>Sends a notification to an entity. Returns false if it is unreachable; it may be lost anyway.</summary>
     public bool Tell(EntityAddress to, object message)
     {
-        if (RegionFor(Homes.Find(to.Shard)) is not { } region)
+        if (RegionFor(Owners.Find(to.Shard)) is not { } region)
         {
             Transport.CountUnsent(isFull: false);
             return false;
         }
 
-        InlineDispatcher.TellAtOnce(region, new EntityEnvelope(to, message) { From = Homes.Self }, ActorRefs.NoSender);
+        InlineDispatcher.TellAtOnce(region, new EntityEnvelope(to, message) { From = Owners.Self }, ActorRefs.NoSender);
         return true;
     }
 
     /// <summary>Sends a notification to a node, which may be this one. It may be lost.</summary>
-    public void Tell(NodePeer to, object message) => Send(new NodeEnvelope(Homes.Self, to, 0, message));
+    public void Tell(NodePeer to, object message) => Send(new NodeEnvelope(Owners.Self, to, 0, message));
 
     /// <summary>
     /// Sets the handler for notifications to this node, and for messages that an entity passes to
@@ -236,14 +236,14 @@ internal sealed class EntityRelay
     /// <summary>Returns the reply address for a request that has arrived over the network.</summary>
     public IActorRef ReplyTo(NodePeer requester, ulong request) => request == 0
         ? ActorRefs.Nobody
-        : new ReplyRef(System, reply => Send(new NodeEnvelope(Homes.Self, requester, request, reply)));
+        : new ReplyRef(System, reply => Send(new NodeEnvelope(Owners.Self, requester, request, reply)));
 
     /// <summary>Returns the timestamp that lies this far in the future.</summary>
     public long After(TimeSpan time) => Time.GetTimestamp() + (long)(time.TotalSeconds * Time.TimestampFrequency);
 
     public void Receive(NodeEnvelope envelope)
     {
-        if (envelope.To != Homes.Self)
+        if (envelope.To != Owners.Self)
         {
             // It was meant for an earlier process at this address, whose request numbers mean nothing here.
             return;
@@ -270,7 +270,7 @@ internal sealed class EntityRelay
     /// </param>
     public void PeerDown(NodePeer peer, bool hasLeft)
     {
-        Pending.Interrupt(request => Homes.Find(request.Shard) is var now && (now.Peer == peer
+        Pending.Interrupt(request => Owners.Find(request.Shard) is var now && (now.Peer == peer
             || (request.Owner == peer && !(hasLeft && now.Kind is HomeKind.Here or HomeKind.There))
             || (now.Kind == HomeKind.Moving && !hasLeft)));
         LinkDown?.Invoke(peer);
@@ -302,7 +302,7 @@ internal sealed class EntityRelay
         }
         else if (envelope.Message is Status.Failure { Cause: AskFailedException { Why: AskFailure.NotHere } })
         {
-            Metrics.WrongHome();
+            Metrics.WrongOwner();
         }
     }
 

@@ -15,32 +15,32 @@ internal interface IOptionalRequest;
 /// </summary>
 internal sealed class HandOffs(EntityRelay relay, RelayOptions options)
 {
-    /// <inheritdoc cref="RelayOptions.HandOffPatience"/>
-    public TimeSpan Patience => options.HandOffPatience;
+    /// <inheritdoc cref="RelayOptions.HandOffTimeout"/>
+    public TimeSpan Timeout => options.HandOffTimeout;
 
     /// <summary>
     /// True if no node seems to have failed. Nodes that join or leave need no link, because they are in the table
     /// before their links open and after they close.
     /// </summary>
-    public bool IsHealthy => relay.Homes.IsLeased && relay.Transport.Region is not null && relay.Homes.Nodes.All(
-        node => node.State == NodeState.Down || node.Id == relay.Homes.Self.Id
+    public bool IsHealthy => relay.Owners.IsLeased && relay.Transport.Region is not null && relay.Owners.Nodes.All(
+        node => node.State == NodeState.Down || node.Id == relay.Owners.Self.Id
             || (node.LeaseLeft > TimeSpan.Zero && (node.State != NodeState.Up || relay.Transport.IsUp(node.Peer))));
 
     /// <summary>Returns whether a hand-off may be the reason why a request to this shard has no reply.</summary>
     /// <param name="seen">Where the shard was when the request began to wait.</param>
     public bool MayDelay(ShardId shard, ShardHome seen) =>
-        (seen.Kind == HomeKind.Moving || relay.Homes.Find(shard) != seen
-            || relay.Homes.Nodes.Any(static node => node.State == NodeState.Draining))
+        (seen.Kind == HomeKind.Moving || relay.Owners.Find(shard) != seen
+            || relay.Owners.Nodes.Any(static node => node.State == NodeState.Draining))
         && IsHealthy;
 
     /// <summary>
     /// Akka can drop a request silently during a hand-off. A repeatable request is therefore interrupted if it still
     /// has no reply some time after its shard has got a new owner.
     /// </summary>
-    public void HomesChanged()
+    public void OwnersChanged()
     {
         var moved = relay.Pending.FindAll(request => request.IsRepeatedAfterMove
-            && relay.Homes.Find(request.Shard) is { Kind: HomeKind.Here or HomeKind.There } now
+            && relay.Owners.Find(request.Shard) is { Kind: HomeKind.Here or HomeKind.There } now
             && now != request.Seen);
         if (moved.Length > 0)
         {

@@ -19,7 +19,7 @@ internal interface IClusterSystems
     /// Starts the actor system for one lease of the node. It links to the other nodes but is not a member yet. Throws
     /// if the port cannot be opened or the certificates cannot be used.
     /// </summary>
-    Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes);
+    Task<IClusterSystem> StartAsync(MemberDependencies dependencies, NodeLease lease, ShardOwners owners);
 
     /// <summary>Notifies all other nodes that this node is leaving, within a time limit.</summary>
     Task LeaveAsync();

@@ -6,18 +6,18 @@ namespace MailCluster.Actors.Cluster;
 /// Registers this node in the cluster. If a lease exists under its name, the node waits: the lease of a killed previous
 /// run expires, whereas a running node with the same name keeps renewing it.
 /// </summary>
-internal sealed class Joining(MemberDependencies parts, NodeRegistration registration)
+internal sealed class Joining(MemberDependencies dependencies, NodeRegistration registration)
 {
     /// <summary>
     /// Allows one lease period for a previous run, one for a join whose reply was lost, and some latency.
     /// </summary>
-    private readonly TimeSpan _patience = parts.Options.LeaseDuration * 2.5;
+    private readonly TimeSpan _timeout = dependencies.Options.LeaseDuration * 2.5;
 
     /// <exception cref="NodeNameTakenException">A running node has the same name.</exception>
     /// <exception cref="StoreUnavailableException">The database did not respond within the time allowed.</exception>
     public async Task<NodeLease> JoinAsync(CancellationToken cancellationToken)
     {
-        var since = parts.Time.GetTimestamp();
+        var since = dependencies.Time.GetTimestamp();
         var refusals = 0;
         while (true)
         {
@@ -29,7 +29,7 @@ internal sealed class Joining(MemberDependencies parts, NodeRegistration registr
                     return lease;
                 }
 
-                if (parts.Time.GetElapsedTime(since) > _patience)
+                if (dependencies.Time.GetElapsedTime(since) > _timeout)
                 {
                     throw new NodeNameTakenException(
                         $"{refusal} That node is running and renews its lease. Give this node another Node.Name, "
@@ -38,15 +38,15 @@ internal sealed class Joining(MemberDependencies parts, NodeRegistration registr
 
                 if (refusals++ == 0)
                 {
-                    ClusterLog.NameTaken(parts.Log, refusal!, _patience);
+                    ClusterLog.NameTaken(dependencies.Log, refusal!, _timeout);
                 }
             }
-            catch (StoreUnavailableException failure) when (parts.Time.GetElapsedTime(since) <= _patience)
+            catch (StoreUnavailableException failure) when (dependencies.Time.GetElapsedTime(since) <= _timeout)
             {
-                ClusterLog.JoinFailed(parts.Log, failure.Message);
+                ClusterLog.JoinFailed(dependencies.Log, failure.Message);
             }
 
-            await Task.Delay(parts.Options.RetryAfter, parts.Time, cancellationToken);
+            await Task.Delay(dependencies.Options.RetryAfter, dependencies.Time, cancellationToken);
         }
     }
 
@@ -64,21 +64,22 @@ internal sealed class Joining(MemberDependencies parts, NodeRegistration registr
             }
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {
-                ClusterLog.RejoinFailed(parts.Log, failure.Message);
-                await Task.Delay(parts.Options.RetryAfter, parts.Time, cancellationToken);
+                ClusterLog.RejoinFailed(dependencies.Log, failure.Message);
+                await Task.Delay(dependencies.Options.RetryAfter, dependencies.Time, cancellationToken);
             }
         }
     }
 
     private async Task<(NodeLease? Lease, string? Refusal)> TryAsync(CancellationToken cancellationToken)
     {
-        using var patience = parts.Patience();
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-        var sent = parts.Time.GetTimestamp();
+        using var timeout = dependencies.Timeout();
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var sent = dependencies.Time.GetTimestamp();
         try
         {
-            var answer = await parts.Store.JoinAsync(registration, parts.Options.LeaseDuration, both.Token);
-            return (answer.Peer is { } self ? new NodeLease(parts, self, sent) : null, answer.Refusal);
+            var answer =
+                await dependencies.Store.JoinAsync(registration, dependencies.Options.LeaseDuration, both.Token);
+            return (answer.Peer is { } self ? new NodeLease(dependencies, self, sent) : null, answer.Refusal);
         }
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {

@@ -7,5 +7,5 @@ internal sealed record MemberDependencies(
     IClusterStore Store, MembershipOptions Options, TimeProvider Time, ClusterMetrics Metrics, ILogger Log)
 {
     /// <summary>Time limit for one call of the store.</summary>
-    public CancellationTokenSource Patience() => new(Options.CallPatience, Time);
+    public CancellationTokenSource Timeout() => new(Options.CallTimeout, Time);
 }

@@ -20,10 +20,10 @@ public sealed record MembershipOptions
     internal TimeSpan Margin => LeaseDuration * 0.16;
 
     /// <summary>Time limit of a renewal: two can go unanswered and the third still be in time.</summary>
-    internal TimeSpan RenewPatience => LeaseDuration / 5;
+    internal TimeSpan RenewTimeout => LeaseDuration / 5;
 
     /// <summary>Time limit of any call of the store but a renewal.</summary>
-    internal TimeSpan CallPatience => LeaseDuration * 0.4;
+    internal TimeSpan CallTimeout => LeaseDuration * 0.4;
 
     internal TimeSpan RetryAfter => LeaseDuration / 25;
 

@@ -10,7 +10,7 @@ internal sealed class NodeLease
 {
     private const long Never = long.MaxValue;
 
-    private readonly MemberDependencies _parts;
+    private readonly MemberDependencies _dependencies;
     private readonly long _length;
     private long _sentLast;
     private long _until;
@@ -18,12 +18,12 @@ internal sealed class NodeLease
     private volatile bool _hasEnded;
 
     /// <param name="sent">Timestamp taken before the call that granted the lease.</param>
-    public NodeLease(MemberDependencies parts, NodePeer self, long sent)
+    public NodeLease(MemberDependencies dependencies, NodePeer self, long sent)
     {
-        _parts = parts;
+        _dependencies = dependencies;
         Self = self;
-        var length = parts.Options.LeaseDuration - parts.Options.Margin;
-        _length = (long)(length.TotalSeconds * parts.Time.TimestampFrequency);
+        var length = dependencies.Options.LeaseDuration - dependencies.Options.Margin;
+        _length = (long)(length.TotalSeconds * dependencies.Time.TimestampFrequency);
         _sentLast = sent;
         _steadySince = sent;
         _until = sent + _length;
@@ -35,17 +35,18 @@ internal sealed class NodeLease
     public bool IsGoing => !_hasEnded;
 
     /// <summary>Whether the lease holds now. Reads the clock, so a process that was paused sees its expiry.</summary>
-    public bool IsGood => !_hasEnded && _parts.Time.GetTimestamp() < Volatile.Read(ref _until);
+    public bool IsGood => !_hasEnded && _dependencies.Time.GetTimestamp() < Volatile.Read(ref _until);
 
     /// <summary>
     /// True if the lease has been renewed without a gap for a full lease period. After a database outage, the other
     /// nodes have then had time to renew theirs.
     /// </summary>
     public bool IsSteady => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
-        && _parts.Time.GetElapsedTime(since) >= _parts.Options.LeaseDuration;
+        && _dependencies.Time.GetElapsedTime(since) >= _dependencies.Options.LeaseDuration;
 
     /// <summary>Time until this node stops serving; negative once it has.</summary>
-    public TimeSpan Left => _parts.Time.GetElapsedTime(_parts.Time.GetTimestamp(), Volatile.Read(ref _until));
+    public TimeSpan Left =>
+        _dependencies.Time.GetElapsedTime(_dependencies.Time.GetTimestamp(), Volatile.Read(ref _until));
 
     /// <summary>Ends the lease permanently: this incarnation stops serving.</summary>
     public void End() => _hasEnded = true;
@@ -54,12 +55,12 @@ internal sealed class NodeLease
     /// <param name="regained">Called when an expired lease becomes valid again.</param>
     public async Task RenewAsync(Action regained, CancellationToken cancellationToken)
     {
-        var wait = _parts.Options.RenewEvery;
+        var wait = _dependencies.Options.RenewEvery;
         while (true)
         {
             if (wait > TimeSpan.Zero)
             {
-                await Task.Delay(wait, _parts.Time, cancellationToken);
+                await Task.Delay(wait, _dependencies.Time, cancellationToken);
             }
 
             if (_hasEnded)
@@ -68,36 +69,37 @@ internal sealed class NodeLease
                 return;
             }
 
-            var sent = _parts.Time.GetTimestamp();
+            var sent = _dependencies.Time.GetTimestamp();
             try
             {
-                using var patience = new CancellationTokenSource(_parts.Options.RenewPatience, _parts.Time);
-                using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-                if (await _parts.Store.RenewAsync(Self, _parts.Options.LeaseDuration, both.Token) == RenewAnswer.Lost)
+                using var timeout = new CancellationTokenSource(_dependencies.Options.RenewTimeout, _dependencies.Time);
+                using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+                if (await _dependencies.Store.RenewAsync(
+                    Self, _dependencies.Options.LeaseDuration, both.Token) == RenewAnswer.Lost)
                 {
                     End();
-                    _parts.Metrics.Renewed("lost", Left);
+                    _dependencies.Metrics.Renewed("lost", Left);
                     return;
                 }
             }
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {
                 Failed(failure);
-                wait = _parts.Options.RetryAfter;
+                wait = _dependencies.Options.RetryAfter;
                 continue;
             }
 
             Extend(sent, regained);
-            wait = _parts.Options.RenewEvery - _parts.Time.GetElapsedTime(sent);
+            wait = _dependencies.Options.RenewEvery - _dependencies.Time.GetElapsedTime(sent);
         }
     }
 
     private void Failed(Exception failure)
     {
-        _parts.Metrics.Renewed("failed", Left);
+        _dependencies.Metrics.Renewed("failed", Left);
         if (_steadySince != Never)
         {
-            ClusterLog.RenewalFailed(_parts.Log, failure.Message, Left);
+            ClusterLog.RenewalFailed(_dependencies.Log, failure.Message, Left);
         }
 
         Volatile.Write(ref _steadySince, Never);
@@ -106,10 +108,11 @@ internal sealed class NodeLease
     private void Extend(long sent, Action regained)
     {
         var wasGood = IsGood;
-        _parts.Metrics.Renewed("renewed", Left);
-        if (_steadySince == Never || _parts.Time.GetElapsedTime(_sentLast, sent) > _parts.Options.SteadyWithin)
+        _dependencies.Metrics.Renewed("renewed", Left);
+        if (_steadySince == Never
+            || _dependencies.Time.GetElapsedTime(_sentLast, sent) > _dependencies.Options.SteadyWithin)
         {
-            Volatile.Write(ref _steadySince, _parts.Time.GetTimestamp());
+            Volatile.Write(ref _steadySince, _dependencies.Time.GetTimestamp());
         }
 
         _sentLast = sent;

@@ -5,7 +5,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>A bounded list of requests that wait for a shard's owner to change or to become reachable.</summary>
-internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most)
+internal sealed class OwnerWaits(ActorSystem system, IShardHomes owners, int max)
 {
     private readonly Lock _gate = new();
     private readonly List<Wait> _waits = [];
@@ -20,7 +20,7 @@ internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most
         {
             end.Refuse(AskFailure.MailboxFull);
         }
-        else if (homes.Find(shard) != seen)
+        else if (owners.Find(shard) != seen)
         {
             end.Answer(true);
         }
@@ -39,7 +39,7 @@ internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most
         }
     }
 
-    public void HomesChanged() => Wake(wait => homes.Find(wait.Shard) != wait.Seen);
+    public void OwnersChanged() => Wake(wait => owners.Find(wait.Shard) != wait.Seen);
 
     public void Linked(NodePeer peer) => Wake(wait => wait.Seen.Kind == HomeKind.There && wait.Seen.Peer == peer);
 
@@ -47,12 +47,12 @@ internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most
     {
         lock (_gate)
         {
-            if (_waits.Count >= most)
+            if (_waits.Count >= max)
             {
                 return false;
             }
 
-            wait.Place = _waits.Count;
+            wait.Index = _waits.Count;
             _waits.Add(wait);
             return true;
         }
@@ -62,16 +62,16 @@ internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most
     {
         lock (_gate)
         {
-            if (wait.Place < 0)
+            if (wait.Index < 0)
             {
                 return;
             }
 
             var last = _waits[^1];
-            _waits[wait.Place] = last;
-            last.Place = wait.Place;
+            _waits[wait.Index] = last;
+            last.Index = wait.Index;
             _waits.RemoveAt(_waits.Count - 1);
-            wait.Place = -1;
+            wait.Index = -1;
         }
     }
 
@@ -103,6 +103,6 @@ internal sealed class OwnerWaits(ActorSystem system, IShardHomes homes, int most
         public IActorRef Waiting => waiting;
 
         /// <summary>Index in the list of waits; -1 if it is not in the list.</summary>
-        public int Place { get; set; } = -1;
+        public int Index { get; set; } = -1;
     }
 }

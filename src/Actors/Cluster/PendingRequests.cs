@@ -15,7 +15,7 @@ internal sealed record PendingRequest(IActorRef Asker, ShardId Shard, NodePeer O
     /// <summary>Where the shard was when the request was sent, according to the table.</summary>
     public ShardHome Seen { get; init; }
 
-    /// <summary>See <see cref="HandOffs.HomesChanged"/>, which clears it.</summary>
+    /// <summary>See <see cref="HandOffs.OwnersChanged"/>, which clears it.</summary>
     public bool IsRepeatedAfterMove { get; set; }
 }
 

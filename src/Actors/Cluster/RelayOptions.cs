@@ -30,7 +30,7 @@ internal sealed record RelayOptions
     /// How long a request waits for a planned move. It allows for Akka's hand-off timeout of 10 s and a move of the
     /// coordinator, and is below the minute after which mail clients give up.
     /// </summary>
-    public TimeSpan HandOffPatience { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan HandOffTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The step by which a deadline is extended. A failure ends the wait after the current step.</summary>
     public TimeSpan Extension { get; init; } = TimeSpan.FromSeconds(3);

@@ -9,9 +9,9 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class ShardClaims
 {
-    private readonly MemberDependencies _parts;
+    private readonly MemberDependencies _dependencies;
     private readonly NodeLease _lease;
-    private readonly ShardOwners _homes;
+    private readonly ShardOwners _owners;
     private readonly SharedStatements<ShardGroup, ImmutableArray<ShardRow>> _takes;
     private readonly SharedStatements<ShardEpoch, ImmutableArray<ShardRow>> _releases;
     private readonly Action<Exception>?[] _lost = new Action<Exception>?[ShardGroup.Count];
@@ -20,17 +20,17 @@ internal sealed class ShardClaims
     private readonly Task[] _turns = Enumerable.Repeat(Task.CompletedTask, ShardGroup.Count).ToArray();
     private Task _settling = Task.CompletedTask;
 
-    public ShardClaims(MemberDependencies parts, NodeLease lease, ShardOwners homes)
+    public ShardClaims(MemberDependencies dependencies, NodeLease lease, ShardOwners owners)
     {
-        _parts = parts;
+        _dependencies = dependencies;
         _lease = lease;
-        _homes = homes;
+        _owners = owners;
         _takes = new(TakeAllAsync);
         _releases = new(ReleaseAllAsync);
     }
 
     /// <summary>Returns this node's ownership of the group, or null if it does not own it under this lease.</summary>
-    public ShardTenure? Find(ShardGroup group) => _homes.Find(group, _lease);
+    public ShardTenure? Find(ShardGroup group) => _owners.Find(group, _lease);
 
     /// <summary>Like <see cref="Find"/>, and starts to serve the group if it has only been taken so far.</summary>
     public ShardTenure? Open(ShardGroup group)
@@ -38,7 +38,7 @@ internal sealed class ShardClaims
         var tenure = Find(group);
         if (tenure is { At: ShardTenure.Stage.Taken, Ending: null })
         {
-            _homes.Open(tenure);
+            _owners.Open(tenure);
         }
 
         return tenure;
@@ -74,7 +74,7 @@ internal sealed class ShardClaims
                 if (await TryTakeAsync(group) is { } tenure)
                 {
                     _lost[group.Number] = lost;
-                    if (!_homes.Add(tenure, _lease) || isWanted())
+                    if (!_owners.Add(tenure, _lease) || isWanted())
                     {
                         return Find(group) == tenure;
                     }
@@ -84,7 +84,7 @@ internal sealed class ShardClaims
                 }
 
                 // The previous owner is dead but its shards are not freed yet, or the database is unavailable.
-                await Task.Delay(_parts.Options.RetryAfter, _parts.Time);
+                await Task.Delay(_dependencies.Options.RetryAfter, _dependencies.Time);
             }
 
             return false;
@@ -120,7 +120,7 @@ internal sealed class ShardClaims
     {
         foreach (var tenure in contradicted)
         {
-            ClusterLog.Contradicted(_parts.Log, tenure.Group.Number);
+            ClusterLog.Contradicted(_dependencies.Log, tenure.Group.Number);
             _lost[tenure.Group.Number]?.Invoke(
                 new InvalidOperationException("The database does not list this node as the owner of the shard group."));
         }
@@ -135,7 +135,7 @@ internal sealed class ShardClaims
             // Shards that are being taken look stray too. Skip them instead of waiting: two nodes that each want the
             // other's stray shards would deadlock.
             ImmutableArray<ShardEpoch> stray =
-                [.. _homes.Stray().Where(row => _taking[ShardGroup.Of(row.Shard).Number] == 0)];
+                [.. _owners.Stray().Where(row => _taking[ShardGroup.Of(row.Shard).Number] == 0)];
             if (!stray.IsEmpty)
             {
                 _settling = ReleaseAsync(stray);
@@ -145,34 +145,34 @@ internal sealed class ShardClaims
 
     private async Task EndOnceAsync(ShardTenure tenure)
     {
-        var since = _parts.Time.GetTimestamp();
-        if (_homes.Close(tenure) is { } residents)
+        var since = _dependencies.Time.GetTimestamp();
+        if (_owners.Close(tenure) is { } residents)
         {
             await LeaveAsync(residents, tenure.Shards);
         }
 
         await ReleaseAsync(tenure.Shards);
-        _homes.Leave(tenure);
+        _owners.Leave(tenure);
         if (_lease.IsGoing)
         {
-            _parts.Metrics.HandedOver(tenure.Shards.Length, _parts.Time.GetElapsedTime(since));
+            _dependencies.Metrics.HandedOver(tenure.Shards.Length, _dependencies.Time.GetElapsedTime(since));
         }
     }
 
     private async Task LeaveAsync(IShardResidents residents, ImmutableArray<ShardEpoch> shards)
     {
-        using var patience = new CancellationTokenSource(_parts.Options.LeavePatience, _parts.Time);
+        using var timeout = new CancellationTokenSource(_dependencies.Options.LeavePatience, _dependencies.Time);
         try
         {
-            await residents.LeaveAsync(shards, patience.Token).WaitAsync(patience.Token);
+            await residents.LeaveAsync(shards, timeout.Token).WaitAsync(timeout.Token);
         }
         catch (OperationCanceledException)
         {
-            ClusterLog.LeftUndone(_parts.Log, shards.Length, _parts.Options.LeavePatience);
+            ClusterLog.LeftUndone(_dependencies.Log, shards.Length, _dependencies.Options.LeavePatience);
         }
         catch (Exception failure)
         {
-            ClusterLog.Fault(_parts.Log, failure);
+            ClusterLog.Fault(_dependencies.Log, failure);
         }
     }
 
@@ -182,7 +182,7 @@ internal sealed class ShardClaims
     /// </summary>
     private async Task ReleaseAsync(ImmutableArray<ShardEpoch> shards)
     {
-        while (_lease.IsGoing && _homes.HasRows(shards))
+        while (_lease.IsGoing && _owners.HasRows(shards))
         {
             try
             {
@@ -192,7 +192,7 @@ internal sealed class ShardClaims
             catch (Exception)
             {
                 // Logged already, once for all callers that shared the statement.
-                await Task.Delay(_parts.Options.RetryAfter, _parts.Time);
+                await Task.Delay(_dependencies.Options.RetryAfter, _dependencies.Time);
             }
         }
     }
@@ -218,22 +218,22 @@ internal sealed class ShardClaims
 
     private async Task<ImmutableArray<ShardRow>> TakeAllAsync(IReadOnlyList<ShardGroup> groups)
     {
-        using var patience = _parts.Patience();
+        using var timeout = _dependencies.Timeout();
         var rows = await SayingAsync(
-            _parts.Store.TakeAsync(_lease.Self, [.. groups.Distinct()], patience.Token),
-            problem => ClusterLog.AssignFailed(_parts.Log, problem));
-        _homes.Learn(rows, _parts.Time.GetTimestamp());
-        _parts.Metrics.Moved("assigned", rows.Length);
+            _dependencies.Store.TakeAsync(_lease.Self, [.. groups.Distinct()], timeout.Token),
+            problem => ClusterLog.AssignFailed(_dependencies.Log, problem));
+        _owners.Learn(rows, _dependencies.Time.GetTimestamp());
+        _dependencies.Metrics.Moved("assigned", rows.Length);
         return rows;
     }
 
     private async Task<ImmutableArray<ShardRow>> ReleaseAllAsync(IReadOnlyList<ShardEpoch> shards)
     {
-        using var patience = _parts.Patience();
+        using var timeout = _dependencies.Timeout();
         var rows = await SayingAsync(
-            _parts.Store.ReleaseAsync(_lease.Self, [.. shards.Distinct()], patience.Token),
-            problem => ClusterLog.HandOverFailed(_parts.Log, shards.Count, problem));
-        _homes.Learn(rows, _parts.Time.GetTimestamp());
+            _dependencies.Store.ReleaseAsync(_lease.Self, [.. shards.Distinct()], timeout.Token),
+            problem => ClusterLog.HandOverFailed(_dependencies.Log, shards.Count, problem));
+        _owners.Learn(rows, _dependencies.Time.GetTimestamp());
         return rows;
     }
 

@@ -35,15 +35,15 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
     public ShardHome Find(ShardId shard)
     {
         var view = _view;
-        if (shard.Cell != 0 || (uint)shard.Number >= (uint)view.Homes.Length)
+        if (shard.Cell != 0 || (uint)shard.Number >= (uint)view.Owners.Length)
         {
             return new(HomeKind.Unknown, 0, default);
         }
 
-        ref readonly var home = ref view.Homes[shard.Number];
-        return home.Kind == HomeKind.There || view.Lease is { IsGood: true }
-            ? home
-            : home with { Kind = HomeKind.Unknown };
+        ref readonly var owner = ref view.Owners[shard.Number];
+        return owner.Kind == HomeKind.There || view.Lease is { IsGood: true }
+            ? owner
+            : owner with { Kind = HomeKind.Unknown };
     }
 
     /// <summary>Sets the listener for shards that come and go; call before the first comes.</summary>
@@ -240,7 +240,7 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
             var before = _view;
             change();
             Publish();
-            isSame = _view.Lease == before.Lease && _view.Homes.AsSpan().SequenceEqual(before.Homes);
+            isSame = _view.Lease == before.Lease && _view.Owners.AsSpan().SequenceEqual(before.Owners);
         }
 
         if (!isSame)
@@ -251,23 +251,23 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
 
     private void Publish()
     {
-        var (homes, here, moving) = (new ShardHome[_rows.Length], 0, 0);
-        for (var i = 0; i < homes.Length; i++)
+        var (owners, here, moving) = (new ShardHome[_rows.Length], 0, 0);
+        for (var i = 0; i < owners.Length; i++)
         {
-            homes[i] = HomeOf(_rows[i]);
-            here += homes[i].Kind == HomeKind.Here ? 1 : 0;
-            moving += homes[i].Kind == HomeKind.Moving ? 1 : 0;
+            owners[i] = OwnerOf(_rows[i]);
+            here += owners[i].Kind == HomeKind.Here ? 1 : 0;
+            moving += owners[i].Kind == HomeKind.Moving ? 1 : 0;
         }
 
         _view = _view with
         {
-            Homes = homes,
+            Owners = owners,
             Table = _view.Table is { } table ? table with { Shards = [.. _rows] } : null,
         };
         metrics.Holds(_view.Lease is { IsGood: true } ? here : 0, moving);
     }
 
-    private ShardHome HomeOf(ShardRow row)
+    private ShardHome OwnerOf(ShardRow row)
     {
         if (row.Owner is not { } owner)
         {
@@ -285,7 +285,7 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
         return new(isOpen ? HomeKind.Here : HomeKind.Moving, row.Epoch, owner);
     }
 
-    private sealed record View(NodePeer Self, NodeLease? Lease, ShardHome[] Homes, ClusterTable? Table)
+    private sealed record View(NodePeer Self, NodeLease? Lease, ShardHome[] Owners, ClusterTable? Table)
     {
         public static readonly View Nothing = new(default, null, [], null);
     }

@@ -4,20 +4,20 @@ namespace MailCluster.Actors.Cluster;
 /// Batches concurrent requests into one database statement. Requests that arrive while a statement runs go into the
 /// next one.
 /// </summary>
-internal sealed class SharedStatements<TWish, TAnswer>(Func<IReadOnlyList<TWish>, Task<TAnswer>> runAsync)
+internal sealed class SharedStatements<TRequest, TAnswer>(Func<IReadOnlyList<TRequest>, Task<TAnswer>> runAsync)
 {
     private readonly Lock _gate = new();
-    private List<TWish> _wishes = [];
+    private List<TRequest> _requests = [];
     private TaskCompletionSource<TAnswer> _answer = NewAnswer();
     private bool _isRunning;
 
     /// <summary>Adds items to the next statement and returns that statement's whole result.</summary>
-    public Task<TAnswer> AskAsync(IEnumerable<TWish> wishes)
+    public Task<TAnswer> AskAsync(IEnumerable<TRequest> requests)
     {
         Task<TAnswer> answer;
         lock (_gate)
         {
-            _wishes.AddRange(wishes);
+            _requests.AddRange(requests);
             answer = _answer.Task;
             if (_isRunning)
             {
@@ -39,23 +39,23 @@ internal sealed class SharedStatements<TWish, TAnswer>(Func<IReadOnlyList<TWish>
         await Task.Yield();
         while (true)
         {
-            List<TWish> wishes;
+            List<TRequest> requests;
             TaskCompletionSource<TAnswer> answer;
             lock (_gate)
             {
-                if (_wishes.Count == 0)
+                if (_requests.Count == 0)
                 {
                     _isRunning = false;
                     return;
                 }
 
-                (wishes, _wishes) = (_wishes, []);
+                (requests, _requests) = (_requests, []);
                 (answer, _answer) = (_answer, NewAnswer());
             }
 
             try
             {
-                answer.SetResult(await runAsync(wishes));
+                answer.SetResult(await runAsync(requests));
             }
             catch (Exception failure)
             {

@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Cluster;
 /// is due to expire.
 /// </summary>
 /// <param name="wasRead">Called with each table and the timestamp at which its read started.</param>
-internal sealed class TableWatch(MemberDependencies parts, Action<ClusterTable, long> wasRead)
+internal sealed class TableWatch(MemberDependencies dependencies, Action<ClusterTable, long> wasRead)
 {
     private static readonly TimeSpan JustAfter = TimeSpan.FromMilliseconds(2);
 
@@ -21,21 +21,21 @@ internal sealed class TableWatch(MemberDependencies parts, Action<ClusterTable, 
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await using var poll = parts.Time.CreateTimer(
+        await using var poll = dependencies.Time.CreateTimer(
             static self => ((TableWatch)self!).Hint(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         while (!cancellationToken.IsCancellationRequested)
         {
             _wake.Reader.TryRead(out _);
-            var began = parts.Time.GetTimestamp();
+            var began = dependencies.Time.GetTimestamp();
             var pause = await ReadAsync();
             var rest = TimeSpan.FromTicks(Math.Clamp(
-                3 * parts.Time.GetElapsedTime(began).Ticks, parts.Options.ReadPause.Ticks,
-                parts.Options.ReadPauseMax.Ticks));
+                3 * dependencies.Time.GetElapsedTime(began).Ticks, dependencies.Options.ReadPause.Ticks,
+                dependencies.Options.ReadPauseMax.Ticks));
             try
             {
                 // Changes come in bursts, and one read shows them all. Spend at most a quarter of the time reading, so
                 // that reads do not slow down shard moves.
-                await Task.Delay(rest, parts.Time, cancellationToken);
+                await Task.Delay(rest, dependencies.Time, cancellationToken);
                 poll.Change(pause > rest ? pause - rest : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.WaitToReadAsync(cancellationToken);
             }
@@ -51,15 +51,15 @@ internal sealed class TableWatch(MemberDependencies parts, Action<ClusterTable, 
     {
         try
         {
-            using var patience = parts.Patience();
-            var began = parts.Time.GetTimestamp();
-            var table = await parts.Store.ReadAsync(patience.Token);
+            using var timeout = dependencies.Timeout();
+            var began = dependencies.Time.GetTimestamp();
+            var table = await dependencies.Store.ReadAsync(timeout.Token);
             _hasFailed = false;
             wasRead(table, began);
-            var next = parts.Options.PollEvery;
+            var next = dependencies.Options.PollEvery;
             foreach (var node in table.Nodes)
             {
-                var end = node.LeaseLeft - parts.Time.GetElapsedTime(began) + JustAfter;
+                var end = node.LeaseLeft - dependencies.Time.GetElapsedTime(began) + JustAfter;
                 if (node.State != NodeState.Down && end > TimeSpan.Zero && end < next)
                 {
                     next = end;
@@ -70,14 +70,14 @@ internal sealed class TableWatch(MemberDependencies parts, Action<ClusterTable, 
         }
         catch (Exception failure)
         {
-            parts.Metrics.ReadFailed();
+            dependencies.Metrics.ReadFailed();
             if (!_hasFailed)
             {
                 _hasFailed = true;
-                ClusterLog.ReadFailed(parts.Log, failure.Message);
+                ClusterLog.ReadFailed(dependencies.Log, failure.Message);
             }
 
-            return parts.Options.RetryAfter;
+            return dependencies.Options.RetryAfter;
         }
     }
 }

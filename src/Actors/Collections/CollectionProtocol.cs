@@ -38,7 +38,7 @@ internal static class CollectionProtocol
             }
             else
             {
-                Refuse(ledger.IsAtHome ? AskFailure.MailboxFull : AskFailure.NotHere, ActorRefs.Nobody);
+                Refuse(ledger.IsOwnedHere ? AskFailure.MailboxFull : AskFailure.NotHere, ActorRefs.Nobody);
             }
         }
 

@@ -20,7 +20,7 @@ internal sealed record CollectionDependencies(Func<ICollectionStore> Store, Func
 /// what a change needs, decides, and commits on condition that the mailbox's change counter has not moved. Mail does
 /// not wait for it.
 /// </summary>
-internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDependencies parts, IActorRef self)
+internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDependencies dependencies, IActorRef self)
 {
     private const int WaitingMax = 256;
     private const long WaitingOctetsMax = 128 * 1024 * 1024;
@@ -36,7 +36,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
     /// <summary>Handles a <see cref="CollectionChange"/>, or a part of one from another node.</summary>
     public void Receive(EntityEnvelope envelope)
     {
-        if (parts.Homes.Find(ShardId.Of(mailbox)).Kind != HomeKind.Here)
+        if (dependencies.Owners.Find(ShardId.Of(mailbox)).Kind != HomeKind.Here)
         {
             envelope.ReplyTo.Refuse(AskFailure.NotHere);
         }
@@ -44,7 +44,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
         {
             Enqueue(envelope, (CollectionChange)envelope.Message);
         }
-        else if (!parts.ChangeParts.TryTake(envelope.From, part, out var whole))
+        else if (!dependencies.ChangeParts.TryTake(envelope.From, part, out var whole))
         {
             envelope.ReplyTo.Answer(new CollectionResult(CollectionOutcome.Unavailable));
         }
@@ -69,8 +69,8 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
         while (!IsBusy && _waiting.TryDequeue(out var next))
         {
             _waitingOctets -= next.Change.Octets;
-            if (!next.Envelope.IsExpired(parts.Time)
-                && parts.Time.GetElapsedTime(next.Since) < parts.Options.DeleteDeadline)
+            if (!next.Envelope.IsExpired(dependencies.Time)
+                && dependencies.Time.GetElapsedTime(next.Since) < dependencies.Options.DeleteDeadline)
             {
                 IsBusy = true;
                 _ = AnswerAsync(next.Change, next.Envelope.Key, next.Envelope.ReplyTo);
@@ -92,13 +92,13 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
 
     private void Enqueue(EntityEnvelope envelope, CollectionChange change)
     {
-        if (parts.Collections is null || _waiting.Count >= WaitingMax || _waitingOctets > WaitingOctetsMax)
+        if (dependencies.Collections is null || _waiting.Count >= WaitingMax || _waitingOctets > WaitingOctetsMax)
         {
             envelope.ReplyTo.Refuse(AskFailure.MailboxFull);
             return;
         }
 
-        _waiting.Enqueue((envelope, change, parts.Time.GetTimestamp()));
+        _waiting.Enqueue((envelope, change, dependencies.Time.GetTimestamp()));
         _waitingOctets += change.Octets;
         if (!IsBusy)
         {
@@ -123,7 +123,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
         }
         catch (Exception failure)
         {
-            LogFailed(parts.Log, mailbox.Value, failure);
+            LogFailed(dependencies.Log, mailbox.Value, failure);
             asker.Refuse(AskFailure.Failed);
         }
 
@@ -135,16 +135,16 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
         long? refusedAt = null;
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            var snapshot = await parts.Collections!.Store()
+            var snapshot = await dependencies.Collections!.Store()
                 .ReadForAsync(mailbox, change.Writes, CancellationToken.None);
-            var plan = new CollectionPlan(snapshot, parts.Time.GetUtcNow());
+            var plan = new CollectionPlan(snapshot, dependencies.Time.GetUtcNow());
             var result = plan.Apply(change.Writes);
             if (!result.IsDone)
             {
                 return result;
             }
 
-            if (!change.IgnoresQuota && plan.Growth > 0 && parts.Notices is { Quotas: var quotas }
+            if (!change.IgnoresQuota && plan.Growth > 0 && dependencies.Notices is { Quotas: var quotas }
                 && !await quotas.HasRoomAsync(mailbox, plan.Growth, CancellationToken.None))
             {
                 return new(CollectionOutcome.OverQuota);
@@ -153,13 +153,14 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
             // If the counter has not moved, the store has refused the mail for the sending limit.
             var mail = change.Mail.IsEmpty
                 ? null
-                : await parts.Collections.Mailer().PrepareAsync(mailbox, change.Mail, refusedAt == snapshot.Counter);
+                : await dependencies.Collections.Mailer()
+                    .PrepareAsync(mailbox, change.Mail, refusedAt == snapshot.Counter);
             var write = plan.ToOperation();
             StoreOperation[] receipt =
                 key is null ? [] : [new StoreOperation.RecordReceipt(key, CollectionWire.Write(result).ToByteArray())];
             var commit = new CollectionProtocol.Commit([write, .. receipt, .. mail?.Operations ?? []], write.Octets);
             self.Answer(commit);
-            if (await commit.Placed.WaitAsync(parts.Options.DeleteDeadline, parts.Time) is not { } unit)
+            if (await commit.Placed.WaitAsync(dependencies.Options.DeleteDeadline, dependencies.Time) is not { } unit)
             {
                 return new(CollectionOutcome.NoCollection);
             }
@@ -176,7 +177,7 @@ internal sealed partial class CollectionWriter(MailboxId mailbox, MailboxDepende
                     return new(CollectionOutcome.OverQuota);
                 default:
                     // Nothing was written, so the request may be repeated at a new owner.
-                    throw new AskFailedException(parts.Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here
+                    throw new AskFailedException(dependencies.Owners.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here
                         ? AskFailure.Failed : AskFailure.NotHere);
             }
         }

@@ -22,7 +22,7 @@ internal enum AcknowledgementEnd
 }
 
 /// <summary>Tracks a bounded number of sessions that are waiting for their spool rows to be delivered.</summary>
-internal sealed class AcknowledgementWaits(int most, TimeProvider time)
+internal sealed class AcknowledgementWaits(int max, TimeProvider time)
 {
     private readonly ConcurrentDictionary<SpoolId, Wait> _byRow = new();
     private int _count;
@@ -35,7 +35,7 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
     /// </summary>
     public Wait? TryBegin(ImmutableArray<SpoolRow> rows)
     {
-        if (Interlocked.Increment(ref _count) > most)
+        if (Interlocked.Increment(ref _count) > max)
         {
             Interlocked.Decrement(ref _count);
             return null;
@@ -68,14 +68,14 @@ internal sealed class AcknowledgementWaits(int most, TimeProvider time)
 
         private int _left = rows.Length;
 
-        public async ValueTask<AcknowledgementEnd> UntilAsync(TimeSpan delay, CancellationToken hurry)
+        public async ValueTask<AcknowledgementEnd> UntilAsync(TimeSpan delay, CancellationToken stopWaiting)
         {
             if (delay <= TimeSpan.Zero)
             {
                 return _end.Task.IsCompleted ? AcknowledgementEnd.Delivered : AcknowledgementEnd.Delay;
             }
 
-            using var hurried = hurry.UnsafeRegister(
+            using var hurried = stopWaiting.UnsafeRegister(
                 static state => ((Wait)state!)._end.TrySetResult(AcknowledgementEnd.Hurried), this);
             using var timer = owner.Timer(this, delay);
             return await _end.Task;

@@ -48,23 +48,23 @@ internal sealed class DirectDelivery(
     /// <param name="mailboxes">
     /// The mailboxes in strictly ascending order. A removed mailbox is skipped, logged and counted.
     /// </param>
-    /// <param name="patience">
+    /// <param name="timeout">
     /// How long the mailboxes may take to join the commit. The commit itself has no timeout.
     /// </param>
     /// <param name="parent">The parent tracing span, which may come from another node.</param>
     public ValueTask<DirectEnd> DeliverAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes,
-        TimeSpan patience, ActivityContext parent)
+        TimeSpan timeout, ActivityContext parent)
     {
         var kind = parent.IsRemote ? ActivityKind.Server : ActivityKind.Internal;
         return MailSpans.Begin("commit", parent, kind) is { } span
             ? TraceAsync(span)
-            : DeliverAsync(body, command, mailboxes, patience);
+            : DeliverAsync(body, command, mailboxes, timeout);
 
         async ValueTask<DirectEnd> TraceAsync(Activity span)
         {
             span.SetTag("mailcluster.mailboxes", mailboxes.Length);
-            var end = await DeliverAsync(body, command, mailboxes, patience);
+            var end = await DeliverAsync(body, command, mailboxes, timeout);
             span.End(end.Outcome == CommitOutcome.Committed ? null : end.Outcome.ToString());
             return end;
         }
@@ -72,7 +72,7 @@ internal sealed class DirectDelivery(
 
     private async ValueTask<DirectEnd> DeliverAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes,
-        TimeSpan patience)
+        TimeSpan timeout)
     {
         var since = time.GetTimestamp();
         for (var attempt = 1; attempt <= options.AttemptsMax; attempt++)
@@ -80,7 +80,7 @@ internal sealed class DirectDelivery(
             // A single mailbox can load while its message waits. Several would block each other, so load them first.
             if (attempt > 1 || mailboxes.Length > 1)
             {
-                var ready = await PrepareAsync(body.Body, mailboxes, patience - time.GetElapsedTime(since));
+                var ready = await PrepareAsync(body.Body, mailboxes, timeout - time.GetElapsedTime(since));
                 if (ready.IsDefault)
                 {
                     break;
@@ -93,7 +93,7 @@ internal sealed class DirectDelivery(
                 }
             }
 
-            var outcome = await CommitAsync(body, command, mailboxes, patience - time.GetElapsedTime(since));
+            var outcome = await CommitAsync(body, command, mailboxes, timeout - time.GetElapsedTime(since));
             if (outcome == CommitOutcome.Committed)
             {
                 return new(outcome, mailboxes);
@@ -112,7 +112,7 @@ internal sealed class DirectDelivery(
             }
 
             metrics.Retried();
-            if (!IsHome(mailboxes) || time.GetElapsedTime(since) >= patience)
+            if (!IsHome(mailboxes) || time.GetElapsedTime(since) >= timeout)
             {
                 break;
             }
@@ -123,7 +123,7 @@ internal sealed class DirectDelivery(
 
     private async ValueTask<CommitOutcome> CommitAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes,
-        TimeSpan patience)
+        TimeSpan timeout)
     {
         var (own, copies) =
             command.Fields is null ? (command, []) : Copies!.CopyAll(command, body.Head.Span, mailboxes);
@@ -132,7 +132,7 @@ internal sealed class DirectDelivery(
         using var deadline = time.CreateTimer(
             static state => ((Contribution)state!).GiveUp(),
             new Contribution(delivery, body.Body, log),
-            patience < TimeSpan.Zero ? TimeSpan.Zero : patience,
+            timeout < TimeSpan.Zero ? TimeSpan.Zero : timeout,
             Timeout.InfiniteTimeSpan);
         return await delivery.Unit.Completion;
     }
@@ -141,12 +141,12 @@ internal sealed class DirectDelivery(
     /// Loads the mailboxes and returns those that exist. Returns a default array if one of them cannot be loaded now.
     /// </summary>
     private async ValueTask<ImmutableArray<MailboxId>> PrepareAsync(
-        BodyId body, ImmutableArray<MailboxId> mailboxes, TimeSpan patience)
+        BodyId body, ImmutableArray<MailboxId> mailboxes, TimeSpan timeout)
     {
         var asks = new Task<MailboxProtocol.Prepared>[mailboxes.Length];
         for (var i = 0; i < asks.Length; i++)
         {
-            asks[i] = region.PrepareAsync(mailboxes[i], patience).AsTask();
+            asks[i] = region.PrepareAsync(mailboxes[i], timeout).AsTask();
         }
 
         MailboxProtocol.Prepared[] prepared;

@@ -62,7 +62,7 @@ public sealed class ElsewhereRows(
                 new SpoolEnvelope(
                     sender, target.Address, envelope.Body, envelope.SmtpUtf8, envelope.User?.Address)
                 {
-                    Wishes = WishesOf(envelope, to, target),
+                    Wishes = DsnOptionsOf(envelope, to, target),
                     Others = Spool.OthersOf(
                         same.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
                     Origin = origin,
@@ -131,10 +131,10 @@ public sealed class ElsewhereRows(
     internal void Committed(ImmutableArray<SpoolRow> rows) => tells.Committed(rows);
 
     /// <summary>A forwarded copy names its original recipient (RFC 3461 §5.2.1).</summary>
-    private static ReportWishes WishesOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
+    private static ReportWishes DsnOptionsOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
     {
-        var wishes = Spool.WishesOfCopy(envelope, to);
-        return target.ForwardedBy is null || wishes.OriginalRecipient is not null
-            ? wishes : wishes with { OriginalRecipient = $"rfc822;{TraceHeaders.AddressOf(to.Path)}" };
+        var dsnOptions = Spool.DsnOptionsOfCopy(envelope, to);
+        return target.ForwardedBy is null || dsnOptions.OriginalRecipient is not null
+            ? dsnOptions : dsnOptions with { OriginalRecipient = $"rfc822;{TraceHeaders.AddressOf(to.Path)}" };
     }
 }

@@ -40,7 +40,7 @@ internal sealed class ForwardedDelivery
     /// Returns the other node that owns all the mailboxes, or null if there is no such node or the message is too
     /// large.
     /// </summary>
-    public NodePeer? HomeOf(
+    public NodePeer? OwnerOf(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command, ImmutableArray<MailboxId> mailboxes)
     {
         if (body.Head.Length + FilingWire.Write(command).Length > _options.ForwardedHeadMax
@@ -52,13 +52,13 @@ internal sealed class ForwardedDelivery
         NodePeer? one = null;
         foreach (var mailbox in mailboxes)
         {
-            var home = _relay.Homes.Find(ShardId.Of(mailbox));
-            if (home.Kind != HomeKind.There || (one is { } before && before != home.Peer))
+            var owner = _relay.Owners.Find(ShardId.Of(mailbox));
+            if (owner.Kind != HomeKind.There || (one is { } before && before != owner.Peer))
             {
                 return null;
             }
 
-            one = home.Peer;
+            one = owner.Peer;
         }
 
         return one;
@@ -69,17 +69,17 @@ internal sealed class ForwardedDelivery
     /// <see cref="ForwardEnd.IsUnknown"/> is set.
     /// </summary>
     public ValueTask<ForwardEnd> AskAsync(
-        NodePeer home, StoreOperation.InsertBody body, MailboxCommand.Deliver command,
-        ImmutableArray<MailboxId> mailboxes, TimeSpan patience, ActivityContext parent)
+        NodePeer owner, StoreOperation.InsertBody body, MailboxCommand.Deliver command,
+        ImmutableArray<MailboxId> mailboxes, TimeSpan timeout, ActivityContext parent)
     {
         return MailSpans.Begin("forward", parent, ActivityKind.Client) is { } span
             ? TraceAsync(span)
-            : AskAsync(body, command, mailboxes, patience, null);
+            : AskAsync(body, command, mailboxes, timeout, null);
 
         async ValueTask<ForwardEnd> TraceAsync(Activity span)
         {
-            span.SetTag("mailcluster.node", home.Id.Value);
-            var end = await AskAsync(body, command, mailboxes, patience, span);
+            span.SetTag("mailcluster.node", owner.Id.Value);
+            var end = await AskAsync(body, command, mailboxes, timeout, span);
             span.End(end.IsDelivered ? null : end.IsUnknown ? "no answer" : "returned");
             return end;
         }
@@ -87,7 +87,7 @@ internal sealed class ForwardedDelivery
 
     private async ValueTask<ForwardEnd> AskAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command,
-        ImmutableArray<MailboxId> mailboxes, TimeSpan patience, Activity? span)
+        ImmutableArray<MailboxId> mailboxes, TimeSpan timeout, Activity? span)
     {
         var ask = new DeliverMessage
         {
@@ -108,7 +108,7 @@ internal sealed class ForwardedDelivery
 
         try
         {
-            var end = await _relay.AskOnceAsync<MessageDelivered>(EntityAddress.Of(mailboxes[0]), ask, patience * 2);
+            var end = await _relay.AskOnceAsync<MessageDelivered>(EntityAddress.Of(mailboxes[0]), ask, timeout * 2);
 
             _metrics.Forwarded(end.Delivered ? ForwardVerdict.Delivered : ForwardVerdict.Returned);
             return new(end.Delivered, [.. end.Mailboxes.Select(static mailbox => new MailboxId(mailbox))], false);

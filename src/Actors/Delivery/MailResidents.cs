@@ -18,8 +18,8 @@ public sealed class MailResidents(MailboxRegion region, Spool spool, OutboundMai
     /// <summary>Scans the spool for mail of the new shards. Their mailboxes are loaded on demand.</summary>
     public void Arrived(ImmutableArray<ShardEpoch> shards)
     {
-        spool.HomesArrived();
-        outbound?.HomesArrived();
+        spool.ShardsAcquired();
+        outbound?.ShardsAcquired();
     }
 
     public Task LeaveAsync(ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken)
@@ -32,6 +32,6 @@ public sealed class MailResidents(MailboxRegion region, Spool spool, OutboundMai
     public void Left(ImmutableArray<ShardEpoch> shards)
     {
         region.Left(shards);
-        outbound?.HomesLeft();
+        outbound?.ShardsReleased();
     }
 }

@@ -73,7 +73,7 @@ public sealed partial class MessageAcceptor
         AcceptedMessage message, TimeSpan acknowledgementDelay, CancellationToken hurry)
     {
         var since = _time.GetTimestamp();
-        var patience = _options.PatienceWithin(acknowledgementDelay);
+        var timeout = _options.PatienceWithin(acknowledgementDelay);
         var received = message;
         message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
         var mailboxes = message.Mailboxes();
@@ -99,14 +99,14 @@ public sealed partial class MessageAcceptor
         (var body, command, _) = direct.GetValueOrDefault();
         if (direct is not null && _direct.IsHome(mailboxes))
         {
-            var end = await _direct.DeliverAsync(body, command, mailboxes, patience, message.Span);
+            var end = await _direct.DeliverAsync(body, command, mailboxes, timeout, message.Span);
             isSpooled = end is { Outcome: CommitOutcome.Refused, Mailboxes.IsEmpty: false };
             verdict = isSpooled ? await SpoolAsync(end.Mailboxes) : VerdictOf(end.Outcome);
             mailboxes = end.Mailboxes;
         }
-        else if (direct is not null && _forwarded?.HomeOf(body, command, mailboxes) is { } home)
+        else if (direct is not null && _forwarded?.OwnerOf(body, command, mailboxes) is { } owner)
         {
-            var end = await _forwarded.AskAsync(home, body, command, mailboxes, patience, message.Span);
+            var end = await _forwarded.AskAsync(owner, body, command, mailboxes, timeout, message.Span);
             isSpooled = !end.IsDelivered && !end.Mailboxes.IsEmpty;
             verdict = end.IsDelivered ? AcceptVerdict.Committed
                 : isSpooled ? await SpoolAsync(end.Mailboxes)

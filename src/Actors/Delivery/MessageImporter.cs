@@ -44,7 +44,7 @@ public sealed partial class MessageImporter
     /// Returns the other node that owns the mailbox, or null if this node owns it or the owner is unknown.
     /// </summary>
     public NodePeer? HomeOf(MailboxId mailbox) =>
-        _region.Homes.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.There } there ? there.Peer : null;
+        _region.Owners.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.There } there ? there.Peer : null;
 
     /// <summary>Returns the maximum size of the unstaged head of a message that goes to the given node.</summary>
     public int HeadOctetsMaxFor(NodePeer? home) =>
@@ -57,7 +57,7 @@ public sealed partial class MessageImporter
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<ImportVerdict> LookAsync(
         MailboxId mailbox, string key, string? uniqueId, CancellationToken cancellationToken) =>
-        _region.Homes.Find(ShardId.Of(mailbox)).Kind is not (HomeKind.Here or HomeKind.There) ? ImportVerdict.NotHere
+        _region.Owners.Find(ShardId.Of(mailbox)).Kind is not (HomeKind.Here or HomeKind.There) ? ImportVerdict.NotHere
         : await _store.FindImportAsync(mailbox, key, uniqueId, cancellationToken) switch
         {
             ImportStanding.Imported => ImportVerdict.AlreadyThere,
@@ -151,7 +151,7 @@ public sealed partial class MessageImporter
                 return ImportVerdict.Stored;
             }
 
-            if (delivery.IsElsewhere || !_region.IsHome(message.Mailbox))
+            if (delivery.HasMoved || !_region.IsHome(message.Mailbox))
             {
                 return ImportVerdict.NotHere;
             }

@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Delivery;
 /// Tracks the spool rows of this node's mailboxes that sessions on other nodes are waiting for. At the limit, the
 /// oldest entry is dropped, and its session waits for the full acknowledgement delay.
 /// </summary>
-internal sealed class RemoteWaits(int most)
+internal sealed class RemoteWaits(int max)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<MailboxId, List<(SpoolId Row, NodePeer Peer)>> _byMailbox = [];
@@ -31,7 +31,7 @@ internal sealed class RemoteWaits(int most)
     {
         lock (_gate)
         {
-            while (_age.Count >= most)
+            while (_age.Count >= max)
             {
                 var (oldest, oldestRow) = _age.Dequeue();
                 Remove(oldest, oldestRow);

@@ -25,11 +25,11 @@ public sealed partial class Spool
     private readonly ICommitter _committer;
     private readonly AcknowledgementWaits _waits;
     private readonly IActorRef _actor;
-    private readonly SpoolNotifications _tells;
+    private readonly SpoolNotifications _notifications;
     private readonly TimeProvider _time;
     private readonly SpoolMetrics _metrics;
     private readonly MailTrace? _trace;
-    private readonly ElsewhereRows? _elsewhere;
+    private readonly ElsewhereRows? _remoteRows;
     private readonly ILogger _log;
 
     /// <summary>Creates the spool and immediately starts delivering the rows that are already stored.</summary>
@@ -53,11 +53,11 @@ public sealed partial class Spool
     /// <summary>With <paramref name="filters"/>, rows pass through the Sieve scripts of their mailboxes.</summary>
     internal Spool(
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
-        ILoggerFactory log, MailTrace? trace, ElsewhereRows? elsewhere, SenderReports? reports, SpooledFilters? filters,
-        SpooledInvitations? invitations = null, LocalCopies? copies = null)
+        ILoggerFactory log, MailTrace? trace, ElsewhereRows? remoteRows, SenderReports? reports,
+        SpooledFilters? filters, SpooledInvitations? invitations = null, LocalCopies? copies = null)
     {
         _store = store;
-        _elsewhere = elsewhere;
+        _remoteRows = remoteRows;
         _committer = region.Committer;
         _time = NodeSetup.Of(system).Time;
         _metrics = metrics;
@@ -65,15 +65,16 @@ public sealed partial class Spool
         _log = log.CreateLogger("MailCluster.Delivery");
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
         metrics.Observe(() => Quarantine?.Queued(store.Count) ?? store.Count, () => _waits.Count, _time);
-        _tells = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
-        var courier = new SpoolSender(region, store, _tells, options, _time, metrics, trace, reports, Committed, _log)
+        _notifications = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
+        var courier =
+            new SpoolSender(region, store, _notifications, options, _time, metrics, trace, reports, Committed, _log)
         {
             Filters = filters,
             Invitations = invitations,
             Copies = copies,
         };
         _actor = system.ActorOf(
-            SpoolActor.Props(courier, store, options, metrics, region.Homes, _time), "spool");
+            SpoolActor.Props(courier, store, options, metrics, region.Owners, _time), "spool");
     }
 
     /// <summary>The rows that the metrics do not count as queued.</summary>
@@ -83,13 +84,13 @@ public sealed partial class Spool
     internal LimitNotices? Notices { get; init; }
 
     /// <summary>Triggers delivery to these mailboxes after an administrator has made their rows due.</summary>
-    public void Wake(ImmutableArray<MailboxId> mailboxes) => _tells.Wake(mailboxes);
+    public void Wake(ImmutableArray<MailboxId> mailboxes) => _notifications.Wake(mailboxes);
 
     /// <summary>Scans the spool after this node has become the owner of more mailboxes.</summary>
-    internal void HomesArrived()
+    internal void ShardsAcquired()
     {
-        _tells.HomesArrived();
-        _actor.Tell(SpoolProtocol.HomesArrived.Instance);
+        _notifications.ShardsAcquired();
+        _actor.Tell(SpoolProtocol.ShardsAcquired.Instance);
     }
 
     /// <summary>
@@ -101,21 +102,21 @@ public sealed partial class Spool
         ImmutableArray<MailboxId> mailboxes,
         long since,
         TimeSpan acknowledgementDelay,
-        CancellationToken hurry)
+        CancellationToken stopWaiting)
     {
         var rows = Rows(message, mailboxes);
-        var elsewhere = _elsewhere?.Of(message, _time.GetUtcNow()) ?? [];
-        var counts = elsewhere.Count(ElsewhereRows.IsOwn) is > 0 and var own
-            ? await _elsewhere!.CountAsync(message.Origin.User, message.Origin.Tenant, own) : [];
+        var remoteRows = _remoteRows?.Of(message, _time.GetUtcNow()) ?? [];
+        var counts = remoteRows.Count(ElsewhereRows.IsOwn) is > 0 and var own
+            ? await _remoteRows!.CountAsync(message.Origin.User, message.Origin.Tenant, own) : [];
         var ids = rows.Select(static row => row.Id).ToImmutableArray();
         using var wait = rows.IsEmpty ? null : _waits.TryBegin(rows);
         var span = MailSpans.Begin("spool", message.Span);
-        var outcome = await CommitAsync(message, [.. rows, .. elsewhere], counts);
+        var outcome = await CommitAsync(message, [.. rows, .. remoteRows], counts);
         if (outcome == CommitOutcome.Refused && !counts.IsEmpty)
         {
             // The ids are new, so the refusal can only mean that a limit on recipients is exceeded.
-            elsewhere = await _elsewhere!.HoldAsync(message, elsewhere, counts);
-            outcome = await CommitAsync(message, [.. rows, .. elsewhere], counts: []);
+            remoteRows = await _remoteRows!.HoldAsync(message, remoteRows, counts);
+            outcome = await CommitAsync(message, [.. rows, .. remoteRows], counts: []);
         }
 
         span.End(outcome == CommitOutcome.Committed ? null : outcome.ToString());
@@ -125,29 +126,29 @@ public sealed partial class Spool
             return MessageAcceptor.Refusal(outcome);
         }
 
-        DeliveryLog.Spooled(_log, message.Body.Value, rows.Length + elsewhere.Length);
+        DeliveryLog.Spooled(_log, message.Body.Value, rows.Length + remoteRows.Length);
         Trace(message, rows, "accepted, not in the mailbox yet");
-        Trace(message, elsewhere, "accepted, not at its host yet");
-        _elsewhere?.Committed(elsewhere);
-        NotifyOfHeld(elsewhere);
+        Trace(message, remoteRows, "accepted, not at its host yet");
+        _remoteRows?.Committed(remoteRows);
+        NotifyOfHeld(remoteRows);
         if (rows.IsEmpty)
         {
             return AcceptVerdict.Committed;
         }
 
-        _tells.Committed(ids, mailboxes, wait is not null);
-        using var reminders = wait is null ? null : _tells.StartReminders(ids, mailboxes);
+        _notifications.Committed(ids, mailboxes, wait is not null);
+        using var reminders = wait is null ? null : _notifications.StartReminders(ids, mailboxes);
         var end = wait is null
             ? AcknowledgementEnd.NotWaited
-            : await wait.UntilAsync(acknowledgementDelay - _time.GetElapsedTime(since), hurry);
-        _tells.Forget(ids);
+            : await wait.UntilAsync(acknowledgementDelay - _time.GetElapsedTime(since), stopWaiting);
+        _notifications.Forget(ids);
         _metrics.Acknowledged(end, _time.GetElapsedTime(since));
         return AcceptVerdict.Committed;
     }
 
     /// <summary>Creates the rows of all copies of a message, for <see cref="AcceptedMessage.ExtraRows"/>.</summary>
     internal ImmutableArray<SpoolRow> RowsOf(AcceptedMessage message) =>
-        [.. Rows(message, message.Mailboxes()), .. _elsewhere?.Of(message, _time.GetUtcNow()) ?? []];
+        [.. Rows(message, message.Mailboxes()), .. _remoteRows?.Of(message, _time.GetUtcNow()) ?? []];
 
     /// <summary>
     /// Queues mail that the server generated itself. Returns false if it was not written, which is harmless.
@@ -179,10 +180,10 @@ public sealed partial class Spool
             [.. rows.Where(static row => row.Remote is null).Select(static row => row.Mailbox).Distinct()];
         if (!mailboxes.IsEmpty)
         {
-            _tells.Wake(mailboxes);
+            _notifications.Wake(mailboxes);
         }
 
-        _elsewhere?.Committed(rows);
+        _remoteRows?.Committed(rows);
         NotifyOfHeld(rows);
     }
 
@@ -257,9 +258,9 @@ public sealed partial class Spool
                     sender, TraceHeaders.AddressOf(recipient.Path), envelope.Body, envelope.SmtpUtf8,
                     envelope.User?.Address)
                 {
-                    Wishes = WishesOfCopy(envelope, recipient),
+                    Wishes = DsnOptionsOfCopy(envelope, recipient),
                     Others = OthersOf(recipients[mailbox].Select(to => new OtherRecipient(
-                        TraceHeaders.AddressOf(to.Path), WishesOfCopy(envelope, to).Notify, to.OriginalRecipient)
+                        TraceHeaders.AddressOf(to.Path), DsnOptionsOfCopy(envelope, to).Notify, to.OriginalRecipient)
                     {
                         AliasTarget = to.Expansion?.TaggedAddressOf(mailbox),
                     })),
@@ -289,18 +290,18 @@ public sealed partial class Spool
     /// Returns the DSN options for one copy. The targets of an expanded alias do not report success, because the alias
     /// itself reports "expanded" (RFC 3461 §5.2.7.3 (c)).
     /// </summary>
-    internal static ReportWishes WishesOfCopy(SmtpTransaction envelope, SmtpRecipient recipient)
+    internal static ReportWishes DsnOptionsOfCopy(SmtpTransaction envelope, SmtpRecipient recipient)
     {
-        var wishes = WishesOf(envelope, recipient);
-        return wishes.WantsSuccess && IsExpanded(recipient)
-            ? wishes with
+        var dsnOptions = DsnOptionsOf(envelope, recipient);
+        return dsnOptions.WantsSuccess && IsExpanded(recipient)
+            ? dsnOptions with
             {
-                Notify = wishes.Notify == NotifyOn.Success ? NotifyOn.Never : wishes.Notify & ~NotifyOn.Success,
+                Notify = dsnOptions.Notify == NotifyOn.Success ? NotifyOn.Never : dsnOptions.Notify & ~NotifyOn.Success,
             }
-            : wishes;
+            : dsnOptions;
     }
 
-    internal static ReportWishes WishesOf(SmtpTransaction envelope, SmtpRecipient recipient) =>
+    internal static ReportWishes DsnOptionsOf(SmtpTransaction envelope, SmtpRecipient recipient) =>
         envelope.Return == ReturnedPart.Unsaid && envelope.EnvelopeId is null && recipient.Notify == NotifyOn.None
         && recipient.OriginalRecipient is null
             ? ReportWishes.None

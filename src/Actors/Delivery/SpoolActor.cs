@@ -14,36 +14,37 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 internal sealed class SpoolActor : UntypedActor, IWithTimers
 {
-    private readonly SpoolSender _courier;
+    private readonly SpoolSender _spoolSender;
     private readonly ISpoolStore _store;
     private readonly SpoolOptions _options;
     private readonly SpoolMetrics _metrics;
-    private readonly IShardHomes _homes;
+    private readonly IShardHomes _owners;
     private readonly TimeProvider _time;
     private readonly Queue<(MailboxId Mailbox, bool Works)> _ready = [];
     private readonly HashSet<MailboxId> _queued = [];
 
     // The visits in progress. True means that new rows arrived meanwhile, so another visit must follow.
     private readonly Dictionary<MailboxId, bool> _visited = [];
-    private readonly PriorityQueue<MailboxId, long> _resting = new();
+    private readonly PriorityQueue<MailboxId, long> _backoffs = new();
     private bool _isSweeping;
     private bool _sweepsAgain;
     private long _swept;
     private MailboxId? _sweepFrom;
 
     public SpoolActor(
-        SpoolSender courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
+        SpoolSender spoolSender, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes owners,
         TimeProvider time)
     {
-        (_courier, _store, _options, _metrics, _homes, _time) = (courier, store, options, metrics, homes, time);
+        (_spoolSender, _store, _options, _metrics, _owners, _time) =
+            (spoolSender, store, options, metrics, owners, time);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(
-        SpoolSender courier, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes homes,
+        SpoolSender spoolSender, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics, IShardHomes owners,
         TimeProvider time) =>
-        Akka.Actor.Props.Create<SpoolActor>(courier, store, options, metrics, homes, time);
+        Akka.Actor.Props.Create<SpoolActor>(spoolSender, store, options, metrics, owners, time);
 
     protected override void PreStart()
     {
@@ -64,8 +65,8 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
                 }
 
                 break;
-            case SpoolProtocol.HomesArrived:
-                OnHomesArrived();
+            case SpoolProtocol.ShardsAcquired:
+                OnShardsAcquired();
                 break;
             case SpoolProtocol.Tick:
                 OnTick();
@@ -84,7 +85,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         VisitReady();
     }
 
-    private void OnHomesArrived()
+    private void OnShardsAcquired()
     {
         _sweepFrom = null;
         _sweepsAgain = _isSweeping;
@@ -97,9 +98,9 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
     private void OnTick()
     {
         var now = _time.GetTimestamp();
-        while (_resting.TryPeek(out var mailbox, out var until) && until <= now)
+        while (_backoffs.TryPeek(out var mailbox, out var until) && until <= now)
         {
-            _resting.Dequeue();
+            _backoffs.Dequeue();
             Enqueue(mailbox, works: false);
         }
 
@@ -117,11 +118,11 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
             Enqueue(visited.Mailbox, works: visited.End != VisitEnd.Failed);
         }
         else if (visited.End == VisitEnd.Failed && visited.RetryAfter < _options.SweepInterval
-            && _resting.Count < _options.ReadyMax)
+            && _backoffs.Count < _options.ReadyMax)
         {
             // The retry is due before the next sweep. Longer backoffs are left to the sweep.
             var rest = visited.RetryAfter.TotalSeconds * _time.TimestampFrequency;
-            _resting.Enqueue(visited.Mailbox, _time.GetTimestamp() + (long)rest);
+            _backoffs.Enqueue(visited.Mailbox, _time.GetTimestamp() + (long)rest);
         }
     }
 
@@ -164,7 +165,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         SweepAsync(_sweepFrom, _time.GetUtcNow()).PipeTo(Self, useConfigureAwait: true, failure: failure =>
         {
             // A later tick repeats the sweep.
-            _courier.ReadFailed(failure);
+            _spoolSender.ReadFailed(failure);
             return new SpoolProtocol.Swept(null, _metrics.Oldest);
         });
     }
@@ -192,7 +193,7 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
         }
     }
 
-    private bool IsHome(MailboxId mailbox) => _homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
+    private bool IsHome(MailboxId mailbox) => _owners.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
 
     private void VisitReady()
     {
@@ -205,10 +206,10 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
             }
 
             _visited.Add(next.Mailbox, false);
-            _courier.VisitAsync(next.Mailbox, next.Works).PipeTo(Self, useConfigureAwait: true, failure: failure =>
+            _spoolSender.VisitAsync(next.Mailbox, next.Works).PipeTo(Self, useConfigureAwait: true, failure: failure =>
             {
                 // The mailbox's rows are still stored and due, so the sweep will find them again.
-                _courier.ReadFailed(failure);
+                _spoolSender.ReadFailed(failure);
                 return new SpoolProtocol.Visited(next.Mailbox, VisitEnd.Failed, _options.SweepInterval);
             });
         }

@@ -25,7 +25,7 @@ public sealed class SpoolMetrics
     private readonly Meter _meter;
     private readonly Counter<long> _attempts;
     private readonly Counter<long> _early;
-    private readonly Counter<long> _told;
+    private readonly Counter<long> _notified;
     private readonly Histogram<double> _waits;
     private long _oldest;
 
@@ -38,7 +38,7 @@ public sealed class SpoolMetrics
         _early = _meter.CreateCounter<long>(
             "mailcluster.spool.acknowledged_early", "{message}",
             "Messages that were safely spooled and acknowledged before they reached all their mailboxes.");
-        _told = _meter.CreateCounter<long>(
+        _notified = _meter.CreateCounter<long>(
             "mailcluster.spool.handed_over", "{row}",
             "Message copies that were spooled for another node to deliver, because that node owns the mailbox.");
         _waits = _meter.CreateHistogram<double>(
@@ -70,7 +70,7 @@ public sealed class SpoolMetrics
             "s", "Age of the oldest message waiting in the spool at the last scan, or 0 if there is none.");
     }
 
-    internal void Told(int rows) => _told.Add(rows);
+    internal void Notified(int rows) => _notified.Add(rows);
 
     internal void Attempted(SpoolVerdict verdict) => _attempts.Add(1, Verdicts[(int)verdict]);
 

@@ -19,7 +19,7 @@ internal sealed class SpoolNotifications
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, (MailboxId Mailbox, NodePeer Told)> _awaited = [];
-    private readonly RemoteWaits _foreign;
+    private readonly RemoteWaits _remoteWaits;
     private readonly EntityRelay? _relay;
     private readonly AcknowledgementWaits _waits;
     private readonly SpoolOptions _options;
@@ -40,13 +40,13 @@ internal sealed class SpoolNotifications
         _options = options;
         _metrics = metrics;
         _wake = wake;
-        _foreign = new RemoteWaits(options.ForeignRowsMax);
+        _remoteWaits = new RemoteWaits(options.ForeignRowsMax);
         if (relay is not null)
         {
             relay.Handle<SpoolArrived>((sent, arrived) => OnArrived(sent.From, arrived));
             relay.Handle<SpoolEnded>((_, ended) => EndWaits(ended.Rows));
-            relay.Homes.Changed += OnHomesChanged;
-            relay.LinkDown += _foreign.Drop;
+            relay.Owners.Changed += OnOwnersChanged;
+            relay.LinkDown += _remoteWaits.Drop;
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class SpoolNotifications
         }
         else
         {
-            Tell([.. mailboxes.Select(static mailbox => (mailbox, 0L))]);
+            Notify([.. mailboxes.Select(static mailbox => (mailbox, 0L))]);
         }
     }
 
@@ -67,11 +67,11 @@ internal sealed class SpoolNotifications
     /// Rechecks the rows that other nodes wait for after this node has taken over mailboxes. The previous owner may
     /// already have delivered them.
     /// </summary>
-    public void HomesArrived()
+    public void ShardsAcquired()
     {
         ImmutableArray<MailboxId> awaited =
         [
-            .. _foreign.Mailboxes.Where(mailbox => _relay!.Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here),
+            .. _remoteWaits.Mailboxes.Where(mailbox => _relay!.Owners.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here),
         ];
         if (!awaited.IsEmpty)
         {
@@ -89,19 +89,19 @@ internal sealed class SpoolNotifications
             return;
         }
 
-        var told = rows.Zip(mailboxes, static (row, mailbox) => (mailbox, row.Value)).ToImmutableArray();
+        var notified = rows.Zip(mailboxes, static (row, mailbox) => (mailbox, row.Value)).ToImmutableArray();
         if (isAwaited)
         {
             lock (_gate)
             {
-                foreach (var (mailbox, row) in told)
+                foreach (var (mailbox, row) in notified)
                 {
                     _awaited[row] = (mailbox, default);
                 }
             }
         }
 
-        Tell(told);
+        Notify(notified);
     }
 
     /// <summary>
@@ -141,7 +141,7 @@ internal sealed class SpoolNotifications
             return;
         }
 
-        foreach (var group in _foreign.Take(mailbox, rows))
+        foreach (var group in _remoteWaits.Take(mailbox, rows))
         {
             var ended = new SpoolEnded();
             ended.Rows.AddRange(group.Rows);
@@ -150,25 +150,25 @@ internal sealed class SpoolNotifications
     }
 
     /// <summary>Returns the rows of a mailbox that other nodes wait for.</summary>
-    public ImmutableArray<SpoolId> ForeignRows(MailboxId mailbox) => _foreign.Of(mailbox);
+    public ImmutableArray<SpoolId> RemotelyAwaitedRows(MailboxId mailbox) => _remoteWaits.Of(mailbox);
 
     /// <summary>Notifies each mailbox's owner, which may be this node, about waiting rows.</summary>
-    private void Tell(ImmutableArray<(MailboxId Mailbox, long Row)> rows)
+    private void Notify(ImmutableArray<(MailboxId Mailbox, long Row)> rows)
     {
         List<MailboxId> here = [];
         foreach (var shard in rows.GroupBy(static row => ShardId.Of(row.Mailbox)))
         {
             // The owner of a shard that is moving is notified when it is known.
-            var home = _relay!.Homes.Find(shard.Key);
-            if (home.Kind == HomeKind.Here)
+            var owner = _relay!.Owners.Find(shard.Key);
+            if (owner.Kind == HomeKind.Here)
             {
                 here.AddRange(shard.Select(static row => row.Mailbox));
             }
-            else if (home.Kind == HomeKind.There)
+            else if (owner.Kind == HomeKind.There)
             {
                 foreach (var part in shard.Chunk(_options.RowsPerTell))
                 {
-                    Send(shard.Key, home.Peer, part);
+                    Send(shard.Key, owner.Peer, part);
                 }
             }
         }
@@ -191,7 +191,7 @@ internal sealed class SpoolNotifications
 
         if (_relay!.Tell(EntityAddress.Of(shard), arrived))
         {
-            _metrics.Told(rows.Length);
+            _metrics.Notified(rows.Length);
         }
         else
         {
@@ -205,7 +205,7 @@ internal sealed class SpoolNotifications
         foreach (var (row, mailbox) in rows.Zip(mailboxes))
         {
             var shard = ShardId.Of(mailbox);
-            if (_waits.IsAwaited(row) && _relay!.Homes.Find(shard).Kind == HomeKind.There)
+            if (_waits.IsAwaited(row) && _relay!.Owners.Find(shard).Kind == HomeKind.There)
             {
                 _relay.Tell(
                     EntityAddress.Of(shard), new SpoolArrived { Mailboxes = { mailbox.Value }, Rows = { row.Value } });
@@ -213,13 +213,13 @@ internal sealed class SpoolNotifications
         }
     }
 
-    private void Note(long row, NodePeer told)
+    private void Note(long row, NodePeer notified)
     {
         lock (_gate)
         {
             if (_awaited.TryGetValue(row, out var awaited))
             {
-                _awaited[row] = awaited with { Told = told };
+                _awaited[row] = awaited with { Told = notified };
             }
         }
     }
@@ -230,9 +230,9 @@ internal sealed class SpoolNotifications
         foreach (var (mailbox, row) in mailboxes.Zip(arrived.Rows))
         {
             // Record the wait even if the mailbox is still moving here: the accepting node notifies only once.
-            if (acceptor != _relay!.Homes.Self && row != 0)
+            if (acceptor != _relay!.Owners.Self && row != 0)
             {
-                _foreign.Add(new SpoolId(row), mailbox, acceptor);
+                _remoteWaits.Add(new SpoolId(row), mailbox, acceptor);
             }
         }
 
@@ -250,16 +250,16 @@ internal sealed class SpoolNotifications
     /// <summary>
     /// Repeats the notifications for mailboxes that have moved, because a new owner does not know who is waiting.
     /// </summary>
-    private void OnHomesChanged()
+    private void OnOwnersChanged()
     {
         List<(MailboxId Mailbox, long Row)> moved = [];
         lock (_gate)
         {
-            foreach (var (row, (mailbox, told)) in _awaited)
+            foreach (var (row, (mailbox, notified)) in _awaited)
             {
-                var home = _relay!.Homes.Find(ShardId.Of(mailbox));
-                if ((home.Kind == HomeKind.There && home.Peer != told)
-                    || (home.Kind == HomeKind.Here && told != _relay.Homes.Self))
+                var owner = _relay!.Owners.Find(ShardId.Of(mailbox));
+                if ((owner.Kind == HomeKind.There && owner.Peer != notified)
+                    || (owner.Kind == HomeKind.Here && notified != _relay.Owners.Self))
                 {
                     moved.Add((mailbox, row));
                 }
@@ -267,13 +267,13 @@ internal sealed class SpoolNotifications
 
             foreach (var (mailbox, row) in moved)
             {
-                _awaited[row] = (mailbox, _relay!.Homes.Self);
+                _awaited[row] = (mailbox, _relay!.Owners.Self);
             }
         }
 
         if (moved.Count > 0)
         {
-            Tell([.. moved]);
+            Notify([.. moved]);
         }
     }
 }

@@ -24,9 +24,9 @@ internal static class SpoolProtocol
     public sealed record Arrived(ImmutableArray<MailboxId> Mailboxes);
 
     /// <summary>This node has taken over shards, whose mailboxes may have spool rows.</summary>
-    public sealed record HomesArrived
+    public sealed record ShardsAcquired
     {
-        public static readonly HomesArrived Instance = new();
+        public static readonly ShardsAcquired Instance = new();
     }
 
     public sealed record Tick

@@ -24,7 +24,7 @@ namespace MailCluster.Actors.Delivery;
 internal sealed class SpoolSender(
     MailboxRegion region,
     ISpoolStore store,
-    SpoolNotifications tells,
+    SpoolNotifications notifications,
     SpoolOptions options,
     TimeProvider time,
     SpoolMetrics metrics,
@@ -52,18 +52,18 @@ internal sealed class SpoolSender(
     public async Task<SpoolProtocol.Visited> VisitAsync(MailboxId mailbox, bool works)
     {
         var shard = ShardId.Of(mailbox);
-        var home = region.Homes.Find(shard);
-        if (home.Kind != HomeKind.Here)
+        var owner = region.Owners.Find(shard);
+        if (owner.Kind != HomeKind.Here)
         {
-            return Elsewhere(mailbox);
+            return OwnedByOtherNode(mailbox);
         }
 
-        var guard = new ShardEpoch(shard, home.Epoch);
+        var guard = new ShardEpoch(shard, owner.Epoch);
         var until = works ? DateTimeOffset.MaxValue : time.GetUtcNow();
         var rows = await store.ListDueAsync(mailbox, until, options.VisitRowsMax, CancellationToken.None);
         if (rows.IsEmpty)
         {
-            await TellOfGoneAsync(mailbox);
+            await ReportRemovedAsync(mailbox);
             return new(mailbox, VisitEnd.Empty, TimeSpan.Zero);
         }
 
@@ -81,7 +81,7 @@ internal sealed class SpoolSender(
         catch (AskFailedException failure)
         {
             return failure.Why is AskFailure.Stopped or AskFailure.NotHere or AskFailure.Interrupted
-                ? Elsewhere(mailbox)
+                ? OwnedByOtherNode(mailbox)
                 : await DeferAsync(mailbox, rows, Text(failure.Why), guard);
         }
     }
@@ -103,18 +103,19 @@ internal sealed class SpoolSender(
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
 
     /// <summary>Returns the result for a mailbox that another node owns and delivers to.</summary>
-    private SpoolProtocol.Visited Elsewhere(MailboxId mailbox) => new(mailbox, VisitEnd.Failed, options.SweepInterval);
+    private SpoolProtocol.Visited OwnedByOtherNode(MailboxId mailbox) =>
+        new(mailbox, VisitEnd.Failed, options.SweepInterval);
 
     /// <summary>
     /// Notifies other nodes about rows that were delivered before this node learned that they wait for them.
     /// </summary>
-    private async ValueTask TellOfGoneAsync(MailboxId mailbox)
+    private async ValueTask ReportRemovedAsync(MailboxId mailbox)
     {
-        foreach (var row in tells.ForeignRows(mailbox))
+        foreach (var row in notifications.RemotelyAwaitedRows(mailbox))
         {
             if (await store.FindAsync(row, CancellationToken.None) is null)
             {
-                tells.Ended(mailbox, [row]);
+                notifications.Ended(mailbox, [row]);
             }
         }
     }
@@ -127,14 +128,14 @@ internal sealed class SpoolSender(
     };
 
     private async Task<SpoolProtocol.Visited> CarryAsync(
-        MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan patience, bool works, ShardEpoch guard)
+        MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan timeout, bool works, ShardEpoch guard)
     {
         var filtered = Filters is null ? null : await Filters.FindAsync(mailbox);
         var failed = filtered is not null || (Invitations is not null && rows.Any(SpooledInvitations.Concerns))
-            ? await DeliverEachAsync(filtered, rows, guard) : await DeliverAsync(rows, patience);
-        if (failed.Exists(static each => each.End.IsElsewhere))
+            ? await DeliverEachAsync(filtered, rows, guard) : await DeliverAsync(rows, timeout);
+        if (failed.Exists(static each => each.End.HasMoved))
         {
-            return Elsewhere(mailbox);
+            return OwnedByOtherNode(mailbox);
         }
 
         if (failed.Count > 0)
@@ -153,7 +154,7 @@ internal sealed class SpoolSender(
 
     /// <summary>Delivers all rows at once, and returns those that failed.</summary>
     private async ValueTask<List<(SpoolRow Row, RowEnd End)>> DeliverAsync(
-        ImmutableArray<SpoolRow> rows, TimeSpan patience)
+        ImmutableArray<SpoolRow> rows, TimeSpan timeout)
     {
         var (deliveries, copies) = (new Deliver[rows.Length], await CopyAsync(rows));
         for (var i = 0; i < deliveries.Length; i++)
@@ -174,7 +175,7 @@ internal sealed class SpoolSender(
                 }
             },
             null,
-            patience < TimeSpan.Zero ? TimeSpan.Zero : patience,
+            timeout < TimeSpan.Zero ? TimeSpan.Zero : timeout,
             Timeout.InfiniteTimeSpan);
         var failed = new List<(SpoolRow Row, RowEnd End)>();
         for (var i = 0; i < deliveries.Length; i++)
@@ -186,7 +187,7 @@ internal sealed class SpoolSender(
             }
             else
             {
-                failed.Add((rows[i], new(outcome, deliveries[i].IsElsewhere)));
+                failed.Add((rows[i], new(outcome, deliveries[i].HasMoved)));
             }
         }
 
@@ -241,7 +242,7 @@ internal sealed class SpoolSender(
 
     private async ValueTask EndedAsync(SpoolRow row, RowEnd end)
     {
-        tells.Ended(row.Mailbox, [row.Id]);
+        notifications.Ended(row.Mailbox, [row.Id]);
         metrics.Attempted(SpoolVerdict.Delivered);
         var recipients = row.ForEachRecipient();
         for (var i = 0; i < recipients.Length && !SpooledInvitations.IsCalendarOnly(row); i++)
@@ -253,7 +254,7 @@ internal sealed class SpoolSender(
             trace?.Add(EventOf(recipients[i], kind, reason));
             if (recipients[i].Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned)
             {
-                await TellAsync(ReportedAction.Delivered, recipients[i], Delivered);
+                await SendDsnAsync(ReportedAction.Delivered, recipients[i], Delivered);
             }
         }
     }
@@ -282,7 +283,7 @@ internal sealed class SpoolSender(
             if (isOver)
             {
                 Parked(row, error);
-                await TellAsync(ReportedAction.Failed, row, new RemoteReply(0, "4.4.7", $"Given up: {error}"));
+                await SendDsnAsync(ReportedAction.Failed, row, new RemoteReply(0, "4.4.7", $"Given up: {error}"));
             }
             else
             {
@@ -312,13 +313,13 @@ internal sealed class SpoolSender(
         foreach (var row in rows)
         {
             Parked(row, Removed);
-            await TellAsync(ReportedAction.Failed, row, new RemoteReply(0, "5.1.1", $"Given up: {Removed}"));
+            await SendDsnAsync(ReportedAction.Failed, row, new RemoteReply(0, "5.1.1", $"Given up: {Removed}"));
         }
 
         return new(mailbox, VisitEnd.More, TimeSpan.Zero);
     }
 
-    private async ValueTask TellAsync(ReportedAction action, SpoolRow row, RemoteReply reply)
+    private async ValueTask SendDsnAsync(ReportedAction action, SpoolRow row, RemoteReply reply)
     {
         if (reports is null)
         {
@@ -342,7 +343,7 @@ internal sealed class SpoolSender(
 
     private void Parked(SpoolRow row, string error)
     {
-        tells.Ended(row.Mailbox, [row.Id]);
+        notifications.Ended(row.Mailbox, [row.Id]);
         metrics.Attempted(SpoolVerdict.Parked);
         Trace(trace, row, TraceKind.Returned, $"given up: {error}");
         DeliveryLog.Parked(log, row.Id.Value, row.Mailbox.Value, error);

@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Limits;
 /// </summary>
 /// <param name="comparer">Compares limit keys.</param>
 /// <param name="isPartOfCluster">If true, permits can also be looked up by shard.</param>
-internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPartOfCluster)
+internal sealed class HeldPermits(IEqualityComparer<LimitKey> comparer, bool isPartOfCluster)
 {
     /// <summary>Maximum number of empty tables kept for reuse. Clients with one connection come and go often.</summary>
     private const int SparesMax = 256;
@@ -19,8 +19,8 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     private const int SpareCapacityMax = 16;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<HomeKey, Holding>?[] _byShard =
-        new Dictionary<HomeKey, Holding>?[isPartOfCluster ? MailboxId.Shards : 1];
+    private readonly Dictionary<LimitKey, Holding>?[] _byShard =
+        new Dictionary<LimitKey, Holding>?[isPartOfCluster ? MailboxId.Shards : 1];
 
     private readonly Stack<Holding> _spares = [];
     private int _count;
@@ -31,7 +31,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>Notes a permit as requested, unless it is held, and returns the version of the request.</summary>
-    public long Request(HomeKey source, string binding, long connection)
+    public long Request(LimitKey source, string binding, long connection)
     {
         lock (_gate)
         {
@@ -45,7 +45,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     /// Notes a requested permit as held. Returns false if this node's other connections have reached the limit, which
     /// permits taken without a grant can cause. One node alone never admits more than the limit.
     /// </summary>
-    public bool TryHold(HomeKey source, string binding, long connection, int limit)
+    public bool TryHold(LimitKey source, string binding, long connection, int limit)
     {
         lock (_gate)
         {
@@ -68,7 +68,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
     }
 
     /// <summary>Removes a permit and returns the version of its release, or null if it was not known.</summary>
-    public long? Remove(HomeKey source, long connection)
+    public long? Remove(LimitKey source, long connection)
     {
         lock (_gate)
         {
@@ -107,7 +107,7 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         List<ReportedPermit> permits = [];
         lock (_gate)
         {
-            foreach (var map in shards.Select(shard => _byShard[shard.Number]).OfType<Dictionary<HomeKey, Holding>>())
+            foreach (var map in shards.Select(shard => _byShard[shard.Number]).OfType<Dictionary<LimitKey, Holding>>())
             {
                 foreach (var (source, holding) in map)
                 {
@@ -123,10 +123,10 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
         }
     }
 
-    private Dictionary<HomeKey, Holding> MapOf(HomeKey source) =>
+    private Dictionary<LimitKey, Holding> MapOf(LimitKey source) =>
         _byShard[isPartOfCluster ? source.Shard.Number : 0] ??= new(comparer);
 
-    private Holding FindOrAdd(HomeKey source) =>
+    private Holding FindOrAdd(LimitKey source) =>
         CollectionsMarshal.GetValueRefOrAddDefault(MapOf(source), source, out _) ??=
             _spares.TryPop(out var spare) ? spare : new Holding();
 
@@ -142,4 +142,4 @@ internal sealed class HeldPermits(IEqualityComparer<HomeKey> comparer, bool isPa
 }
 
 /// <param name="IsPending">True if the holder has requested the permit and has no reply yet.</param>
-internal readonly record struct ReportedPermit(HomeKey Source, string Binding, long Connection, bool IsPending);
+internal readonly record struct ReportedPermit(LimitKey Source, string Binding, long Connection, bool IsPending);

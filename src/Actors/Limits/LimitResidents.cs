@@ -10,17 +10,17 @@ namespace MailCluster.Actors.Limits;
 /// <summary>Passes changes of the cluster, and other nodes' messages, to the <see cref="PermitReporter"/>.</summary>
 internal sealed class LimitResidents : IShardResidents
 {
-    private readonly SourceDependencies _parts;
+    private readonly SourceDependencies _dependencies;
     private readonly PermitReports _reports;
     private readonly IActorRef _reporter;
 
-    public LimitResidents(SourceDependencies parts, HeldPermits held, LimitsMetrics metrics)
+    public LimitResidents(SourceDependencies dependencies, HeldPermits held, LimitsMetrics metrics)
     {
-        (_parts, _reports) = (parts, parts.Reports!);
-        var relay = parts.Shards.Relay!;
-        _reporter = relay.System.ActorOf(Props.Create<PermitReporter>(parts, held, metrics), "permits");
+        (_dependencies, _reports) = (dependencies, dependencies.Reports!);
+        var relay = dependencies.Shards.Relay!;
+        _reporter = relay.System.ActorOf(Props.Create<PermitReporter>(dependencies, held, metrics), "permits");
         _reports.Began += _reporter.Answer;
-        relay.Homes.Changed += () => _reporter.Answer(PermitReporter.Tick.HomesChanged);
+        relay.Owners.Changed += () => _reporter.Answer(PermitReporter.Tick.HomesChanged);
         relay.LinkUp += peer => _reporter.Answer(new PermitReporter.Linked(peer));
         relay.Handle<ReportRequest>((sent, shards) => _reporter.Answer(new PermitReporter.Wanted(sent.From, shards)));
         relay.Handle<HeldPermitsReport>((sent, report) =>
@@ -30,9 +30,9 @@ internal sealed class LimitResidents : IShardResidents
         });
         relay.Handle<PlaceFreed>((_, freed) =>
         {
-            if (HomeKey.Of(freed.Subject) is { } source)
+            if (LimitKey.Of(freed.Subject) is { } source)
             {
-                parts.Refusals.Free(source);
+                dependencies.Refusals.Free(source);
             }
         });
         metrics.Observe(() => _reports.Known, () => _reports.Silent);
@@ -69,12 +69,12 @@ internal sealed class LimitResidents : IShardResidents
         }
 
         // A hand-off has stopped these entities just as they passivated, so no further instance takes their state.
-        foreach (var id in _parts.Suspended.Keys)
+        foreach (var id in _dependencies.Suspended.Keys)
         {
-            if (shards.Any(shard => shard.Shard == HomeKey.OfEntityId(id).Shard)
-                && _parts.Suspended.TryRemove(id, out var state))
+            if (shards.Any(shard => shard.Shard == LimitKey.OfEntityId(id).Shard)
+                && _dependencies.Suspended.TryRemove(id, out var state))
             {
-                SourceActor.Discard(state, _parts);
+                SourceActor.Discard(state, _dependencies);
             }
         }
 

@@ -7,11 +7,11 @@ namespace MailCluster.Actors.Limits;
 /// Counts failed logins for all shards of this node. The counts outlive connections by minutes, and a table entry is
 /// much smaller than an actor. Only the actor of a key's shard changes its entry.
 /// </summary>
-internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time, HomeKey.Comparer comparer)
+internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time, LimitKey.Comparer comparer)
 {
     private readonly Lock _gate = new();
     private readonly long _started = time.GetTimestamp();
-    private readonly ExpiringMap<HomeKey, FailureLevel> _strangers =
+    private readonly ExpiringMap<LimitKey, FailureLevel> _unknownSources =
         new(options.FailingMax, options.Window.Ticks, comparer);
     private readonly ExpiringMap<Pair, FailureLevel> _known =
         new(options.KnownMax, options.KnownLifetime.Ticks, new PairComparer(comparer));
@@ -23,17 +23,17 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         {
             lock (_gate)
             {
-                return _strangers.Count;
+                return _unknownSources.Count;
             }
         }
     }
 
     private long Now => time.GetElapsedTime(_started).Ticks;
 
-    /// <param name="from">The client address; null when <paramref name="home"/> is that address.</param>
-    public LogonVerdict Judge(HomeKey home, SourceKey? from)
+    /// <param name="from">The client address; null when <paramref name="subject"/> is that address.</param>
+    public LogonVerdict Judge(LimitKey subject, SourceKey? from)
     {
-        if (LimitOf(home) is not { } limit)
+        if (LimitOf(subject) is not { } limit)
         {
             return LogonVerdict.Free;
         }
@@ -41,19 +41,19 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         lock (_gate)
         {
             var now = Now;
-            if (from is { } source && _known.TryGet(new(home, source), now, out var own))
+            if (from is { } source && _known.TryGet(new(subject, source), now, out var own))
             {
                 return Weigh(own, now, limit, isKnown: true);
             }
 
-            _strangers.TryGet(home, now, out var all);
+            _unknownSources.TryGet(subject, now, out var all);
             return Weigh(all, now, limit, isKnown: false);
         }
     }
 
-    public void Fail(HomeKey home, SourceKey? from)
+    public void Fail(LimitKey subject, SourceKey? from)
     {
-        if (LimitOf(home) is not { } limit)
+        if (LimitOf(subject) is not { } limit)
         {
             return;
         }
@@ -61,28 +61,28 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         lock (_gate)
         {
             var now = Now;
-            if (from is { } source && _known.TryGet(new(home, source), now, out var own))
+            if (from is { } source && _known.TryGet(new(subject, source), now, out var own))
             {
-                _known.Set(new(home, source), own.Add(now, EachOf(limit), limit), now);
+                _known.Set(new(subject, source), own.Add(now, EachOf(limit), limit), now);
             }
             else
             {
-                _strangers.TryGet(home, now, out var all);
-                _strangers.Set(home, all.Add(now, EachOf(limit), limit), now);
+                _unknownSources.TryGet(subject, now, out var all);
+                _unknownSources.Set(subject, all.Add(now, EachOf(limit), limit), now);
             }
         }
     }
 
     /// <summary>Records a successful login from this address and clears the name's failures from there.</summary>
-    public void Succeed(HomeKey home, SourceKey from)
+    public void Succeed(LimitKey subject, SourceKey from)
     {
         lock (_gate)
         {
-            _known.Set(new(home, from), default, Now);
+            _known.Set(new(subject, from), default, Now);
         }
     }
 
-    private int? LimitOf(HomeKey home) => home.IsSource ? options.FailuresPerSource : options.FailuresPerUser;
+    private int? LimitOf(LimitKey subject) => subject.IsSource ? options.FailuresPerSource : options.FailuresPerUser;
 
     private long EachOf(int limit) => Math.Max(options.Window.Ticks / limit, 1);
 
@@ -105,13 +105,13 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         return new(TimeSpan.FromTicks(Math.Min(delay, options.MaxDelay.Ticks)), IsRefused: false, isKnown);
     }
 
-    private readonly record struct Pair(HomeKey Name, SourceKey Source);
+    private readonly record struct Pair(LimitKey Name, SourceKey Source);
 
-    private sealed class PairComparer(HomeKey.Comparer homes) : IEqualityComparer<Pair>
+    private sealed class PairComparer(LimitKey.Comparer homes) : IEqualityComparer<Pair>
     {
         public bool Equals(Pair x, Pair y) => homes.Equals(x.Name, y.Name) && x.Source == y.Source;
 
         public int GetHashCode(Pair pair) =>
-            homes.GetHashCode(pair.Name) ^ (homes.GetHashCode(HomeKey.Of(pair.Source)) * 31);
+            homes.GetHashCode(pair.Name) ^ (homes.GetHashCode(LimitKey.Of(pair.Source)) * 31);
     }
 }

@@ -24,10 +24,10 @@ public sealed class LogonLimits
     /// </param>
     public async ValueTask<LogonVerdict> JudgeAsync(LogonName? name, SourceKey source)
     {
-        var verdict = name is { } known ? await AskAsync(HomeKey.Of(known), source) : LogonVerdict.Free;
+        var verdict = name is { } known ? await AskAsync(LimitKey.Of(known), source) : LogonVerdict.Free;
         if (!verdict.IsKnown)
         {
-            verdict = verdict.Or(await AskAsync(HomeKey.Of(source), null));
+            verdict = verdict.Or(await AskAsync(LimitKey.Of(source), null));
         }
 
         _metrics.Judged(verdict);
@@ -42,25 +42,25 @@ public sealed class LogonLimits
     {
         if (name is { } tried)
         {
-            Tell(HomeKey.Of(tried), source, isSuccess: false);
+            Notify(LimitKey.Of(tried), source, isSuccess: false);
         }
 
         if (!isKnown)
         {
-            Tell(HomeKey.Of(source), null, isSuccess: false);
+            Notify(LimitKey.Of(source), null, isSuccess: false);
         }
     }
 
     /// <summary>Records a successful login, without waiting.</summary>
     public void Succeeded(LogonName name, SourceKey source) =>
-        Tell(HomeKey.Of(name), source, isSuccess: true);
+        Notify(LimitKey.Of(name), source, isSuccess: true);
 
-    private async ValueTask<LogonVerdict> AskAsync(HomeKey home, SourceKey? from)
+    private async ValueTask<LogonVerdict> AskAsync(LimitKey subject, SourceKey? from)
     {
         try
         {
             return await _shards.AskAsync<LogonVerdict>(
-                EntityAddress.Of(home), new SourceProtocol.JudgeLogon(from), _deadline, isRepeatable: true);
+                EntityAddress.Of(subject), new SourceProtocol.JudgeLogon(from), _deadline, isRepeatable: true);
         }
         catch (AskFailedException)
         {
@@ -69,8 +69,8 @@ public sealed class LogonLimits
     }
 
     /// <summary>Notifies the key's entity. If it is unreachable, this attempt goes uncounted.</summary>
-    private void Tell(HomeKey home, SourceKey? from, bool isSuccess) => _shards.Tell(
-        EntityAddress.Of(home),
+    private void Notify(LimitKey subject, SourceKey? from, bool isSuccess) => _shards.Tell(
+        EntityAddress.Of(subject),
         isSuccess && from is { } source
             ? new SourceProtocol.LogonSucceeded(source)
             : new SourceProtocol.LogonFailed(from));

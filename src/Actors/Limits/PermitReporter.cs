@@ -20,17 +20,18 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan GatherInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly SourceDependencies _parts;
+    private readonly SourceDependencies _dependencies;
     private readonly EntityRelay _relay;
     private readonly PermitReports _reports;
     private readonly HeldPermits _held;
     private readonly LimitsMetrics _metrics;
-    private readonly ShardHome[] _homes = new ShardHome[MailboxId.Shards];
+    private readonly ShardHome[] _owners = new ShardHome[MailboxId.Shards];
     private readonly List<ShardReports> _begun = [];
 
-    public PermitReporter(SourceDependencies parts, HeldPermits held, LimitsMetrics metrics)
+    public PermitReporter(SourceDependencies dependencies, HeldPermits held, LimitsMetrics metrics)
     {
-        (_parts, _relay, _reports, _held, _metrics) = (parts, parts.Shards.Relay!, parts.Reports!, held, metrics);
+        (_dependencies, _relay, _reports, _held, _metrics) =
+            (dependencies, dependencies.Shards.Relay!, dependencies.Reports!, held, metrics);
         Receive<Tick>(tick => tick == Tick.Report, _ => Report(static (_, _) => true));
         Receive<Tick>(tick => tick == Tick.HomesChanged, _ => Report(HasMovedWithPermits));
         Receive<Tick>(tick => tick == Tick.NodesChanged, _ => ForgetDeadNodes());
@@ -61,7 +62,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     public static Arrived Apply(PermitReports reports, NodePeer from, HeldPermitsReport report)
     {
         var permits = report.Permits
-            .Select(static row => (Source: HomeKey.Of(row.Subject), Row: row))
+            .Select(static row => (Source: LimitKey.Of(row.Subject), Row: row))
             .Where(static one => one.Source is not null)
             .Select(static one => new ReportedPermit(
                 one.Source!.Value, one.Row.Binding, one.Row.Connection, one.Row.IsPending))
@@ -84,7 +85,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers.StartPeriodicTimer(Tick.Report, Tick.Report, _parts.Options.ReportInterval);
+        Timers.StartPeriodicTimer(Tick.Report, Tick.Report, _dependencies.Options.ReportInterval);
         Gather();
     }
 
@@ -99,16 +100,16 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
         Epochs = { shards.Select(static shard => shard.Epoch) },
     };
 
-    private bool HasMovedWithPermits(ShardId shard, ShardHome home)
+    private bool HasMovedWithPermits(ShardId shard, ShardHome owner)
     {
-        var hasMoved = _homes[shard.Number] != home;
-        _homes[shard.Number] = home;
-        return hasMoved && home.Kind == HomeKind.There && _held.HasAny(shard);
+        var hasMoved = _owners[shard.Number] != owner;
+        _owners[shard.Number] = owner;
+        return hasMoved && owner.Kind == HomeKind.There && _held.HasAny(shard);
     }
 
     private void OnLinked(NodePeer peer)
     {
-        Report((_, home) => home.Peer == peer);
+        Report((_, owner) => owner.Peer == peer);
         Ask(_reports.All);
     }
 
@@ -135,9 +136,9 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     private void Report(Func<ShardId, ShardHome, bool> isDue)
     {
         var due = Enumerable.Range(0, MailboxId.Shards).Select(static number => new ShardId(0, number))
-            .Select(shard => (Shard: shard, Home: _relay.Homes.Find(shard)))
+            .Select(shard => (Shard: shard, Home: _relay.Owners.Find(shard)))
             .Where(one => one.Home.Kind is HomeKind.Here or HomeKind.There && isDue(one.Shard, one.Home));
-        foreach (var owner in due.GroupBy(one => one.Home.Kind == HomeKind.Here ? _relay.Homes.Self : one.Home.Peer))
+        foreach (var owner in due.GroupBy(one => one.Home.Kind == HomeKind.Here ? _relay.Owners.Self : one.Home.Peer))
         {
             Send(owner.Key, [.. owner.Select(static one => new ShardEpoch(one.Shard, one.Home.Epoch))]);
         }
@@ -176,7 +177,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     private void Gather()
     {
         ImmutableArray<ShardReports> gathering =
-            [.. _reports.All.Where(static shard => shard.Standing == ShardOwnership.Gathering)];
+            [.. _reports.All.Where(static shard => shard.Ownership == ShardOwnership.Gathering)];
         Ask(_reports.All);
         Settle(gathering, isStale: false);
         if (!gathering.IsEmpty)
@@ -207,13 +208,13 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     private void Settle(ImmutableArray<ShardReports> shards, bool isStale, uint holders = SourceState.AllHolders)
     {
         // A node that is only slow will still report, and one that is leaving will be marked as down.
-        var patience = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Patience : TimeSpan.Zero;
+        var timeout = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Timeout : TimeSpan.Zero;
         foreach (var shard in shards)
         {
             var age = _relay.Time.GetElapsedTime(shard.Since);
-            if (shard.Settle(isOverdue: age >= _parts.Options.GatherTime && age >= patience))
+            if (shard.Settle(isOverdue: age >= _dependencies.Options.GatherTime && age >= timeout))
             {
-                _metrics.Gathered(age, isWhole: shard.Standing == ShardOwnership.Complete);
+                _metrics.Gathered(age, isWhole: shard.Ownership == ShardOwnership.Complete);
             }
         }
 
@@ -235,7 +236,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     {
         foreach (var group in shards.Select(ShardGroup.Of).Distinct())
         {
-            foreach (var entity in _parts.Live.Find(
+            foreach (var entity in _dependencies.Live.Find(
                 group, entity => (entity.Interests & holders) != 0 && shards.Contains(entity.Shard)))
             {
                 entity.Actor.Tell(SourceProtocol.CheckReports.Instance, ActorRefs.NoSender);

@@ -7,7 +7,7 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Limits;
 
 /// <summary>Keeps the <see cref="ShardReports"/> of the shards that this node owns, and knows the dead nodes.</summary>
-internal sealed class PermitReports(EntityRelay relay, HeldPermits held, HomeKey.Comparer comparer)
+internal sealed class PermitReports(EntityRelay relay, HeldPermits held, LimitKey.Comparer comparer)
 {
     private readonly Lock _gate = new();
     private readonly ShardReports?[] _shards = new ShardReports?[MailboxId.Shards];
@@ -20,11 +20,11 @@ internal sealed class PermitReports(EntityRelay relay, HeldPermits held, HomeKey
     public IEnumerable<ShardReports> All => _shards.OfType<ShardReports>();
 
     /// <summary>The number of other nodes' permits that the entities on this node count.</summary>
-    public int Known => _counts.Sum(one => one.Key != relay.Homes.Self ? one.Value : 0);
+    public int Known => _counts.Sum(one => one.Key != relay.Owners.Self ? one.Value : 0);
 
     /// <summary>The part of <see cref="Known"/> whose holders cannot be reached.</summary>
     public int Silent =>
-        _counts.Sum(one => one.Key != relay.Homes.Self && !relay.Transport.IsUp(one.Key) ? one.Value : 0);
+        _counts.Sum(one => one.Key != relay.Owners.Self && !relay.Transport.IsUp(one.Key) ? one.Value : 0);
 
     public void Count(NodePeer holder, int change)
     {
@@ -38,7 +38,7 @@ internal sealed class PermitReports(EntityRelay relay, HeldPermits held, HomeKey
     /// <summary>Returns the shard's reports, or null if this node does not own the shard now.</summary>
     public ShardReports? Find(ShardId shard)
     {
-        if (relay.Homes.Find(shard) is not { Kind: HomeKind.Here, Epoch: var epoch })
+        if (relay.Owners.Find(shard) is not { Kind: HomeKind.Here, Epoch: var epoch })
         {
             return null;
         }
@@ -58,7 +58,7 @@ internal sealed class PermitReports(EntityRelay relay, HeldPermits held, HomeKey
             }
 
             before?.IsOver = true;
-            var self = relay.Homes.Self;
+            var self = relay.Owners.Self;
             var others = _nodes.Where(node => node.State is NodeState.Up or NodeState.Draining && node.Id != self.Id);
             begun = new(new(shard, epoch), relay.Time.GetTimestamp(), others.Select(node => node.Peer), comparer);
             var (version, own) = held.Report([shard]);

@@ -11,14 +11,14 @@ namespace MailCluster.Actors.Limits;
 /// <param name="since">The timestamp at which this node became the owner.</param>
 /// <param name="awaited">The other nodes that were up at that time.</param>
 internal sealed class ShardReports(
-    ShardEpoch shard, long since, IEnumerable<NodePeer> awaited, IEqualityComparer<HomeKey> comparer)
+    ShardEpoch shard, long since, IEnumerable<NodePeer> awaited, IEqualityComparer<LimitKey> comparer)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<NodePeer, Holder> _holders =
         awaited.ToDictionary(static node => node, static _ => new Holder { IsAwaited = true });
 
-    private readonly Dictionary<HomeKey, List<(Permit Permit, PermitState State)>> _untaken = new(comparer);
-    private ShardOwnership _standing = ShardOwnership.Gathering;
+    private readonly Dictionary<LimitKey, List<(Permit Permit, PermitState State)>> _untaken = new(comparer);
+    private ShardOwnership _ownership = ShardOwnership.Gathering;
     private volatile bool _isOver;
 
     public ShardEpoch Shard => shard;
@@ -35,13 +35,13 @@ internal sealed class ShardReports(
         set => _isOver = value;
     }
 
-    public ShardOwnership Standing
+    public ShardOwnership Ownership
     {
         get
         {
             lock (_gate)
             {
-                return _standing;
+                return _ownership;
             }
         }
     }
@@ -56,7 +56,7 @@ internal sealed class ShardReports(
     }
 
     /// <summary>Returns the sources with reported permits of these nodes that no entity has taken yet.</summary>
-    public HomeKey[] Untaken(uint holders)
+    public LimitKey[] Untaken(uint holders)
     {
         lock (_gate)
         {
@@ -142,11 +142,11 @@ internal sealed class ShardReports(
     {
         lock (_gate)
         {
-            var wasGathering = _standing == ShardOwnership.Gathering;
-            _standing = !_holders.Values.Any(static holder => holder.IsAwaited) ? ShardOwnership.Complete
+            var wasGathering = _ownership == ShardOwnership.Gathering;
+            _ownership = !_holders.Values.Any(static holder => holder.IsAwaited) ? ShardOwnership.Complete
                 : wasGathering && !isOverdue ? ShardOwnership.Gathering
                 : ShardOwnership.Partial;
-            return wasGathering && _standing != ShardOwnership.Gathering;
+            return wasGathering && _ownership != ShardOwnership.Gathering;
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed class ShardReports(
     /// Adds a source's reported permits to its state, and removes those that a later report no longer lists. Returns
     /// true if it has removed any.
     /// </summary>
-    public bool MergeInto(HomeKey source, SourceState state, Func<NodePeer, bool> isDead)
+    public bool MergeInto(LimitKey source, SourceState state, Func<NodePeer, bool> isDead)
     {
         lock (_gate)
         {

@@ -25,36 +25,36 @@ internal sealed class SourceActor : UntypedActor
     /// </summary>
     private const int EmptyMax = 4096;
 
-    private readonly SourceDependencies _parts;
+    private readonly SourceDependencies _dependencies;
     private readonly string _id = EntityAddress.IdOf(Context.Self);
-    private readonly HomeKey _source;
+    private readonly LimitKey _source;
     private readonly LiveEntity _live;
     private readonly SourceState _state;
     private bool _isSuspended;
 
-    public SourceActor(SourceDependencies parts)
+    public SourceActor(SourceDependencies dependencies)
     {
-        _parts = parts;
-        _source = HomeKey.OfEntityId(_id);
-        _state = parts.Suspended.TryRemove(_id, out var state) ? state : new SourceState(parts.Reports);
-        _live = parts.Live.Add(Self, _source.Shard);
+        _dependencies = dependencies;
+        _source = LimitKey.OfEntityId(_id);
+        _state = dependencies.Suspended.TryRemove(_id, out var state) ? state : new SourceState(dependencies.Reports);
+        _live = dependencies.Live.Add(Self, _source.Shard);
     }
 
-    private uint Second => (uint)(_parts.Time.GetTimestamp() / _parts.Time.TimestampFrequency);
+    private uint Second => (uint)(_dependencies.Time.GetTimestamp() / _dependencies.Time.TimestampFrequency);
 
     private bool HoldsPermits => _state.PermitCount > 0 || _state.Waiting is not null;
 
     private bool IsEmpty => !HoldsPermits && !_state.HasWindows;
 
     /// <summary>Returns the Props that all source entities share. Each gets its source from its own name.</summary>
-    public static Props Props(SourceDependencies parts) =>
-        Akka.Actor.Props.Create<SourceActor>(parts).WithDispatcher(NodeActors.InlineDispatcher);
+    public static Props Props(SourceDependencies dependencies) =>
+        Akka.Actor.Props.Create<SourceActor>(dependencies).WithDispatcher(NodeActors.InlineDispatcher);
 
     /// <summary>Keeps the permits. The rate windows are reset, because the failure may have corrupted them.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
         Refusal.Lost(Context, message);
-        LimitsLog.BeginsAnew(_parts.Log, _id, _state.PermitCount);
+        LimitsLog.BeginsAnew(_dependencies.Log, _id, _state.PermitCount);
         _state.DropWindows();
         Suspend();
         base.PreRestart(reason, message);
@@ -64,21 +64,21 @@ internal sealed class SourceActor : UntypedActor
 
     protected override void PostStop()
     {
-        _parts.Live.Remove(_live);
+        _dependencies.Live.Remove(_live);
         if (!_isSuspended)
         {
-            Discard(_state, _parts);
+            Discard(_state, _dependencies);
         }
     }
 
     /// <summary>
     /// Gives up a source's state. The shard's next owner rebuilds the permits from the nodes' reports.
     /// </summary>
-    public static void Discard(SourceState state, SourceDependencies parts)
+    public static void Discard(SourceState state, SourceDependencies dependencies)
     {
         state.RemoveAll(static (_, _) => true);
         state.Waiting?.ForEach(static waiting => waiting.Refuse(AskFailure.Stopped, ActorRefs.Nobody));
-        parts.Occupied.Add(state.IsCounted ? -1 : 0);
+        dependencies.Occupied.Add(state.IsCounted ? -1 : 0);
     }
 
     protected override void OnReceive(object message)
@@ -115,12 +115,12 @@ internal sealed class SourceActor : UntypedActor
             case SourceProtocol.GiveBack back:
                 GiveBack(envelope, back);
                 break;
-            case not null when envelope.IsExpired(_parts.Time):
+            case not null when envelope.IsExpired(_dependencies.Time):
                 break;
             case SourceProtocol.Admit admit:
                 Admit(envelope, admit);
                 break;
-            case not null when _parts.Shards.Relay?.Homes.Find(_live.Shard) is { Kind: not HomeKind.Here }:
+            case not null when _dependencies.Shards.Relay?.Owners.Find(_live.Shard) is { Kind: not HomeKind.Here }:
                 asker.Refuse(AskFailure.NotHere);
                 break;
             case SourceProtocol.Take take:
@@ -129,16 +129,16 @@ internal sealed class SourceActor : UntypedActor
                     : RateVerdict.Exceeded);
                 break;
             case SourceProtocol.OweTarpit:
-                _parts.Debts.Owe(_source);
+                _dependencies.Tarpit.Owe(_source);
                 break;
             case SourceProtocol.JudgeLogon judge:
-                asker.Answer(_parts.Failures.Judge(_source, judge.From));
+                asker.Answer(_dependencies.Failures.Judge(_source, judge.From));
                 break;
             case SourceProtocol.LogonFailed failed:
-                _parts.Failures.Fail(_source, failed.From);
+                _dependencies.Failures.Fail(_source, failed.From);
                 break;
             case SourceProtocol.LogonSucceeded succeeded:
-                _parts.Failures.Succeed(_source, succeeded.From);
+                _dependencies.Failures.Succeed(_source, succeeded.From);
                 break;
             default:
                 asker.Refuse(AskFailure.Failed);
@@ -148,27 +148,28 @@ internal sealed class SourceActor : UntypedActor
 
     private void Admit(EntityEnvelope envelope, SourceProtocol.Admit admit)
     {
-        var standing = ReadReports();
-        if (standing == ShardOwnership.NotHere)
+        var ownership = ReadReports();
+        if (ownership == ShardOwnership.NotHere)
         {
             envelope.ReplyTo.Refuse(AskFailure.NotHere);
             return;
         }
 
-        if (standing == ShardOwnership.Gathering || _state.Waiting is not null)
+        if (ownership == ShardOwnership.Gathering || _state.Waiting is not null)
         {
-            PutAside(envelope);
+            Defer(envelope);
             return;
         }
 
-        var verdict = Judge(new Permit(envelope.From, admit.Connection), admit, standing);
-        var isOwing = verdict == Admission.Admitted && !envelope.ReplyTo.IsNobody() && _parts.Debts.Pay(_source);
+        var verdict = Judge(new Permit(envelope.From, admit.Connection), admit, ownership);
+        var isOwing = verdict == Admission.Admitted && !envelope.ReplyTo.IsNobody()
+            && _dependencies.Tarpit.Pay(_source);
         envelope.ReplyTo.Answer(isOwing ? Admission.AdmittedOwing : verdict);
     }
 
-    private Admission Judge(Permit permit, SourceProtocol.Admit admit, ShardOwnership standing)
+    private Admission Judge(Permit permit, SourceProtocol.Admit admit, ShardOwnership ownership)
     {
-        if (!TryCount() || _parts.Reports?.IsDead(permit.Holder) == true)
+        if (!TryCount() || _dependencies.Reports?.IsDead(permit.Holder) == true)
         {
             return Admission.Unreachable;
         }
@@ -183,7 +184,7 @@ internal sealed class SourceActor : UntypedActor
                 return Admission.TooMany;
             }
 
-            if (standing == ShardOwnership.Partial)
+            if (ownership == ShardOwnership.Partial)
             {
                 return Admission.Unreachable;
             }
@@ -197,7 +198,7 @@ internal sealed class SourceActor : UntypedActor
 
     private void GiveBack(EntityEnvelope envelope, SourceProtocol.GiveBack back)
     {
-        _parts.Reports?.Find(_live.Shard)?.Released(envelope.From, back.Version);
+        _dependencies.Reports?.Find(_live.Shard)?.Released(envelope.From, back.Version);
         ReadReports();
         var permit = new Permit(envelope.From, back.Connection);
         if (_state.Find(permit)?.Version < back.Version && _state.Remove(permit))
@@ -208,7 +209,7 @@ internal sealed class SourceActor : UntypedActor
         if (_state.Waiting is not null)
         {
             // A waiting request may be for this same permit, so the release is repeated after it.
-            PutAside(envelope);
+            Defer(envelope);
         }
     }
 
@@ -217,7 +218,7 @@ internal sealed class SourceActor : UntypedActor
     /// </summary>
     private ShardOwnership ReadReports()
     {
-        if (_parts.Reports is not { } reports)
+        if (_dependencies.Reports is not { } reports)
         {
             return ShardOwnership.Complete;
         }
@@ -232,16 +233,16 @@ internal sealed class SourceActor : UntypedActor
         }
 
         // The standing is read first: it changes only after the reports that it counts can be merged.
-        var standing = shard?.Standing ?? ShardOwnership.NotHere;
+        var ownership = shard?.Ownership ?? ShardOwnership.NotHere;
         if (shard is not null && shard.MergeInto(_source, _state, reports.IsDead))
         {
             Freed();
         }
 
-        return standing;
+        return ownership;
     }
 
-    private void PutAside(EntityEnvelope envelope)
+    private void Defer(EntityEnvelope envelope)
     {
         if ((_state.Waiting ??= []).Count < WaitingMax)
         {
@@ -265,16 +266,16 @@ internal sealed class SourceActor : UntypedActor
     /// <summary>Clears the cached refusals of this source on all nodes.</summary>
     private void Freed()
     {
-        _parts.Refusals.Free(_source);
+        _dependencies.Refusals.Free(_source);
         foreach (var node in _state.Refused)
         {
-            _parts.Shards.Relay?.Tell(node, new PlaceFreed { Subject = _source.ToWire() });
+            _dependencies.Shards.Relay?.Tell(node, new PlaceFreed { Subject = _source.ToWire() });
         }
 
         _state.Refused = [];
     }
 
-    private bool TryCount() => _state.IsCounted = _state.IsCounted || _parts.Occupied.TryAdd();
+    private bool TryCount() => _state.IsCounted = _state.IsCounted || _dependencies.Occupied.TryAdd();
 
     /// <summary>Updates the node's count of sources, and decides how long this entity stays.</summary>
     private void Settle(bool isUsed)
@@ -283,7 +284,7 @@ internal sealed class SourceActor : UntypedActor
         var isOccupied = _state.PermitCount > 0 || _state.HasWindows;
         if (_state.IsCounted != isOccupied)
         {
-            _parts.Occupied.Add(isOccupied ? 1 : -1);
+            _dependencies.Occupied.Add(isOccupied ? 1 : -1);
             _state.IsCounted = isOccupied;
         }
 
@@ -294,17 +295,17 @@ internal sealed class SourceActor : UntypedActor
         }
         else if (_state.HasWindows)
         {
-            _parts.Live.Keep(_live, isUsed ? SweepsPerIdleTimeout : 1);
+            _dependencies.Live.Keep(_live, isUsed ? SweepsPerIdleTimeout : 1);
         }
-        else if (isUsed && _parts.Live.Count - _parts.Occupied.Count <= EmptyMax)
+        else if (isUsed && _dependencies.Live.Count - _dependencies.Occupied.Count <= EmptyMax)
         {
-            _parts.Live.Keep(_live, 2);
+            _dependencies.Live.Keep(_live, 2);
         }
         else if (!_state.IsPassivating)
         {
             _state.IsPassivating = true;
             NodeSetup.Of(Context.System).Metrics.Passivated();
-            Context.Parent.Tell(_parts.Shards.Passivate);
+            Context.Parent.Tell(_dependencies.Shards.Passivate);
         }
     }
 
@@ -324,6 +325,6 @@ internal sealed class SourceActor : UntypedActor
     private void Suspend()
     {
         _isSuspended = true;
-        _parts.Suspended[_id] = _state;
+        _dependencies.Suspended[_id] = _state;
     }
 }

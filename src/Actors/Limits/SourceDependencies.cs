@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Limits;
 /// <summary>The dependencies that all source entities of a node share.</summary>
 /// <param name="Reports">The permits that nodes have reported. Null on a single node.</param>
 internal sealed record SourceDependencies(
-    ShardActors Shards, SourceLimitOptions Options, LiveEntities Live, PermitReports? Reports, TarpitDelays Debts,
+    ShardActors Shards, SourceLimitOptions Options, LiveEntities Live, PermitReports? Reports, TarpitDelays Tarpit,
     LogonFailures Failures, Refusals Refusals, TimeProvider Time, ILogger Log)
 {
     /// <summary>Counts the sources that have connection permits or a rate window.</summary>

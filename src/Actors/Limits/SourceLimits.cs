@@ -28,7 +28,7 @@ public sealed partial class SourceLimits
     public SourceLimits(ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log)
     {
         _shards = shards;
-        var comparer = new HomeKey.Comparer(options.HashSecret);
+        var comparer = new LimitKey.Comparer(options.HashSecret);
         _metrics = metrics;
         _time = NodeSetup.Of(shards.System).Time;
         _log = log.CreateLogger("MailCluster.Limits");
@@ -36,28 +36,29 @@ public sealed partial class SourceLimits
         _refusals = new Refusals(options, _time, comparer);
         _deadline = shards.Relay is null ? options.AskDeadline : options.ClusterAskDeadline;
         Entities = new LiveEntities(shards.System, options.IdleTimeout / SourceActor.SweepsPerIdleTimeout);
-        var parts = new SourceDependencies(
+        var dependencies = new SourceDependencies(
             shards, options, Entities, shards.Relay is { } relay ? new PermitReports(relay, _held, comparer) : null,
             new TarpitDelays(options, _time, comparer), new LogonFailures(options.Logons, _time, comparer), _refusals,
             _time, _log);
-        shards.Sources = SourceActor.Props(parts);
-        _residents = shards.Relay is null ? null : new LimitResidents(parts, _held, metrics);
+        shards.Sources = SourceActor.Props(dependencies);
+        _residents = shards.Relay is null ? null : new LimitResidents(dependencies, _held, metrics);
         Logons = new LogonLimits(shards, options.AskDeadline, metrics);
         metrics.Observe(
-            () => parts.Occupied.Count, () => _held.Count, () => parts.Debts.Count, () => parts.Failures.Count);
+            () => dependencies.Occupied.Count, () => _held.Count, () => dependencies.Tarpit.Count,
+            () => dependencies.Failures.Count);
     }
 
     /// <summary>Returns the shard that counts this key. It is the same in every process and version.</summary>
-    public static ShardId ShardOf(SourceKey source) => HomeKey.Of(source).Shard;
+    public static ShardId ShardOf(SourceKey source) => LimitKey.Of(source).Shard;
 
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
-    public static ShardId ShardOf(AccountId user) => HomeKey.Of(user).Shard;
+    public static ShardId ShardOf(AccountId user) => LimitKey.Of(user).Shard;
 
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
-    public static ShardId ShardOf(LogonName name) => HomeKey.Of(name).Shard;
+    public static ShardId ShardOf(LogonName name) => LimitKey.Of(name).Shard;
 
     /// <inheritdoc cref="ShardOf(SourceKey)"/>
-    public static ShardId ShardOf(string binding, RateKey key) => HomeKey.Of(binding, key).Shard;
+    public static ShardId ShardOf(string binding, RateKey key) => LimitKey.Of(binding, key).Shard;
 
     /// <summary>Must be notified when this node gains or loses shards; null on a single node.</summary>
     public IShardResidents? Residents => _residents;
@@ -71,21 +72,21 @@ public sealed partial class SourceLimits
     /// <param name="connection">The connection's id, unique within this process.</param>
     /// <param name="limit">Maximum connections of the client on this listener, including this one; at least 1.</param>
     public ValueTask<Admission> AdmitAsync(string binding, SourceKey source, long connection, int limit) =>
-        AdmitAsync(binding, HomeKey.Of(source), connection, limit);
+        AdmitAsync(binding, LimitKey.Of(source), connection, limit);
 
     /// <inheritdoc cref="AdmitAsync(string, SourceKey, long, int)"/>
     public ValueTask<Admission> AdmitAsync(string binding, AccountId user, long connection, int limit) =>
-        AdmitAsync(binding, HomeKey.Of(user), connection, limit);
+        AdmitAsync(binding, LimitKey.Of(user), connection, limit);
 
     /// <summary>
     /// Releases a connection's permit, without waiting. Safe to call twice, or for a connection that holds none.
     /// </summary>
     public void Release(string binding, SourceKey source, long connection) =>
-        Release(HomeKey.Of(source), connection);
+        Release(LimitKey.Of(source), connection);
 
     /// <inheritdoc cref="Release(string, SourceKey, long)"/>
     public void Release(string binding, AccountId user, long connection) =>
-        Release(HomeKey.Of(user), connection);
+        Release(LimitKey.Of(user), connection);
 
     /// <summary>
     /// Admits a connection after an <see cref="Admission.Unreachable"/> result, unless the connections of this
@@ -95,20 +96,21 @@ public sealed partial class SourceLimits
     /// <inheritdoc cref="AdmitAsync(string, SourceKey, long, int)"/>
     public bool TryHoldUnasked(string binding, SourceKey source, long connection, int limit)
     {
-        var home = HomeKey.Of(source);
-        var version = _held.Request(home, binding, connection);
-        if (!_held.TryHold(home, binding, connection, limit))
+        var subject = LimitKey.Of(source);
+        var version = _held.Request(subject, binding, connection);
+        if (!_held.TryHold(subject, binding, connection, limit))
         {
-            Release(home, connection);
+            Release(subject, connection);
             return false;
         }
 
         if (_residents is null)
         {
-            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.Admit(binding, connection, int.MaxValue, version));
+            _shards.Tell(
+                EntityAddress.Of(subject), new SourceProtocol.Admit(binding, connection, int.MaxValue, version));
         }
 
-        _residents?.ReportSoon(home.Shard);
+        _residents?.ReportSoon(subject.Shard);
         _metrics.AdmittedUnasked();
         return true;
     }
@@ -122,7 +124,7 @@ public sealed partial class SourceLimits
         ArgumentOutOfRangeException.ThrowIfLessThan(perMinute, 1);
         // Except in a hand-off, the request is not repeated after a lost reply, because the message would count twice.
         var answer = _shards.AskAsync<RateVerdict>(
-            EntityAddress.Of(HomeKey.Of(binding, key)), new SourceProtocol.Take(binding, perMinute), _deadline,
+            EntityAddress.Of(LimitKey.Of(binding, key)), new SourceProtocol.Take(binding, perMinute), _deadline,
             isRepeatable: false);
         return answer.IsCompletedSuccessfully ? new(Counted(answer.Result)) : VerdictAsync(answer);
     }
@@ -131,31 +133,31 @@ public sealed partial class SourceLimits
     /// Records that this client was tarpitted, so its next connection is delayed too (OXSMTP-EV-19). Does not wait.
     /// </summary>
     public void OweTarpit(SourceKey source) =>
-        _shards.Tell(EntityAddress.Of(HomeKey.Of(source)), new SourceProtocol.OweTarpit());
+        _shards.Tell(EntityAddress.Of(LimitKey.Of(source)), new SourceProtocol.OweTarpit());
 
-    private ValueTask<Admission> AdmitAsync(string binding, HomeKey home, long connection, int limit)
+    private ValueTask<Admission> AdmitAsync(string binding, LimitKey subject, long connection, int limit)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
-        if (_refusals.Answers(binding, home, limit))
+        if (_refusals.Answers(binding, subject, limit))
         {
             _metrics.RefusedFromCache();
             return new(Admission.TooMany);
         }
 
-        var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(home, binding, connection));
-        var asked = new Asked(home, admit, _refusals.Freed(home), _time.GetTimestamp());
-        var answer = _shards.AskAsync<Admission>(EntityAddress.Of(home), admit, _deadline, isRepeatable: true);
+        var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(subject, binding, connection));
+        var asked = new Asked(subject, admit, _refusals.Freed(subject), _time.GetTimestamp());
+        var answer = _shards.AskAsync<Admission>(EntityAddress.Of(subject), admit, _deadline, isRepeatable: true);
         return answer.IsCompletedSuccessfully ? new(Answered(asked, answer.Result)) : AnswerAsync(asked, answer);
     }
 
-    private void Release(HomeKey home, long connection)
+    private void Release(LimitKey subject, long connection)
     {
-        if (_held.Remove(home, connection) is { } version)
+        if (_held.Remove(subject, connection) is { } version)
         {
-            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.GiveBack(connection, version));
+            _shards.Tell(EntityAddress.Of(subject), new SourceProtocol.GiveBack(connection, version));
 
             // This is safe even if the entity is busy: the next connection's request queues behind the release.
-            _refusals.Free(home);
+            _refusals.Free(subject);
         }
     }
 
@@ -187,23 +189,23 @@ public sealed partial class SourceLimits
 
     private Admission Answered(in Asked asked, Admission verdict)
     {
-        var (home, admit) = (asked.Home, asked.Request);
+        var (subject, admit) = (asked.Subject, asked.Request);
         var isGranted = verdict is Admission.Admitted or Admission.AdmittedOwing;
-        if (isGranted && !_held.TryHold(home, admit.Binding, admit.Connection, admit.Limit))
+        if (isGranted && !_held.TryHold(subject, admit.Binding, admit.Connection, admit.Limit))
         {
-            Release(home, admit.Connection);
+            Release(subject, admit.Connection);
             verdict = Admission.TooMany;
         }
-        else if (!isGranted && _held.Remove(home, admit.Connection) is { } version
+        else if (!isGranted && _held.Remove(subject, admit.Connection) is { } version
             && (verdict == Admission.Unreachable || _held.IsReported(admit.Version)))
         {
             // The entity may count the connection anyway, after a lost reply or from a report of the pending request.
-            _shards.Tell(EntityAddress.Of(home), new SourceProtocol.GiveBack(admit.Connection, version));
+            _shards.Tell(EntityAddress.Of(subject), new SourceProtocol.GiveBack(admit.Connection, version));
         }
 
         if (verdict == Admission.TooMany)
         {
-            _refusals.Add(admit.Binding, home, admit.Limit, asked.Freed);
+            _refusals.Add(admit.Binding, subject, admit.Limit, asked.Freed);
         }
 
         _metrics.Admitted(verdict, _time.GetElapsedTime(asked.Since));
@@ -234,5 +236,5 @@ public sealed partial class SourceLimits
 
     /// <param name="Freed">The key's release counter before the request.</param>
     /// <param name="Since">Timestamp of the request.</param>
-    private readonly record struct Asked(HomeKey Home, SourceProtocol.Admit Request, long Freed, long Since);
+    private readonly record struct Asked(LimitKey Subject, SourceProtocol.Admit Request, long Freed, long Since);
 }

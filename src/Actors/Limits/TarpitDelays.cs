@@ -6,13 +6,13 @@ namespace MailCluster.Actors.Limits;
 /// The client addresses whose next connection is delayed (OXSMTP-EV-19), for all shards of this node. An entry outlives
 /// the client's connections by minutes and takes a sixth of the memory that an actor would.
 /// </summary>
-internal sealed class TarpitDelays(SourceLimitOptions options, TimeProvider time, IEqualityComparer<HomeKey> comparer)
+internal sealed class TarpitDelays(SourceLimitOptions options, TimeProvider time, IEqualityComparer<LimitKey> comparer)
 {
     private const int ClearedPerLock = 1024;
 
     private readonly Lock _gate = new();
     private readonly long _started = time.GetTimestamp();
-    private readonly ExpiringMap<HomeKey, ValueTuple> _debts =
+    private readonly ExpiringMap<LimitKey, ValueTuple> _delays =
         new(options.DebtsMax, options.DebtLifetime.Ticks, comparer);
 
     /// <summary>
@@ -26,9 +26,9 @@ internal sealed class TarpitDelays(SourceLimitOptions options, TimeProvider time
             {
                 lock (_gate)
                 {
-                    if (!_debts.Expire(Now, ClearedPerLock))
+                    if (!_delays.Expire(Now, ClearedPerLock))
                     {
-                        return _debts.Count;
+                        return _delays.Count;
                     }
                 }
             }
@@ -37,20 +37,20 @@ internal sealed class TarpitDelays(SourceLimitOptions options, TimeProvider time
 
     private long Now => time.GetElapsedTime(_started).Ticks;
 
-    public void Owe(HomeKey source)
+    public void Owe(LimitKey source)
     {
         lock (_gate)
         {
-            _debts.Set(source, default, Now);
+            _delays.Set(source, default, Now);
         }
     }
 
     /// <summary>Clears the client's pending tarpit delay. Returns true if it had one.</summary>
-    public bool Pay(HomeKey source)
+    public bool Pay(LimitKey source)
     {
         lock (_gate)
         {
-            return _debts.Count > 0 && _debts.Remove(source, Now);
+            return _delays.Count > 0 && _delays.Remove(source, Now);
         }
     }
 }

@@ -53,7 +53,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     private int _joined;
     private int _refusal;
     private bool _isOver;
-    private bool _isElsewhere;
+    private bool _hasMoved;
 
     /// <param name="mailboxes">At least one mailbox, in strictly ascending order.</param>
     /// <param name="first">
@@ -87,7 +87,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     /// <summary>
     /// True if this node no longer owns one of the mailboxes. Read it after the write batch has ended.
     /// </summary>
-    public bool IsElsewhere => Volatile.Read(ref _isElsewhere);
+    public bool HasMoved => Volatile.Read(ref _hasMoved);
 
     public void Begin()
     {
@@ -100,7 +100,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
             var id = relay.Pending.TryAdd(new PendingRequest(replies, ShardId.Of(_mailboxes[0])) { Delivery = this });
             _inRegion = new EntityEnvelope(default, new MailboxProtocol.JoinDelivery(id))
             {
-                From = relay.Homes.Self,
+                From = relay.Owners.Self,
                 Request = id,
                 ReplyTo = replies,
             };
@@ -195,7 +195,7 @@ internal sealed class Deliver : MailboxProtocol.IRequest, ICommitParticipant
     {
         if (why == AskFailure.NotHere)
         {
-            Volatile.Write(ref _isElsewhere, true);
+            Volatile.Write(ref _hasMoved, true);
         }
 
         TryGiveUp();

@@ -39,7 +39,7 @@ internal sealed record FolderDecision(
 /// the folder.
 /// </summary>
 /// <param name="unlistedOctets">The size of INBOX if its message list was not loaded, otherwise null.</param>
-internal sealed class FolderChanges(MailboxState state, FolderBook book, long? unlistedOctets, KnownFolders names)
+internal sealed class FolderChanges(MailboxState state, FolderBook folders, long? unlistedOctets, KnownFolders names)
 {
     private static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));
     private static readonly FolderDecision Limit = new(new MailboxChanged(ChangeOutcome.LimitReached));
@@ -50,14 +50,14 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     public bool IsInboxListed => _unlistedOctets is null;
 
     /// <summary>The size of all folders that the mailbox's state does not list.</summary>
-    public long OtherOctets => book.OtherOctets + (_unlistedOctets ?? 0);
+    public long OtherOctets => folders.OtherOctets + (_unlistedOctets ?? 0);
 
-    public ImmutableArray<string> Keywords => book.Keywords;
+    public ImmutableArray<string> Keywords => folders.Keywords;
 
     public static FolderChanges Of(MailboxState state, MailboxImage image, KnownFolders names)
     {
         names.Loaded(state.Mailbox);
-        var book = new FolderBook(
+        var folders = new FolderBook(
             [.. image.Folders.Select(static folder => new FolderPlace(
                 folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
             image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords)
@@ -65,18 +65,18 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             UnusedMoreKeywords = image.UnusedMoreKeywords,
         };
         return new(
-            state, book,
+            state, folders,
             image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets,
             names);
     }
 
     /// <summary>As <see cref="FolderBook.Junk"/>.</summary>
-    public FolderPlace? Junk => book.Junk;
+    public FolderPlace? Junk => folders.Junk;
 
     /// <summary>Reserves a delivery's UID in a folder other than INBOX.</summary>
     public void Apply(MailboxEvent.MessageAdded added)
     {
-        if (added.Folder != FolderId.Inbox && book.Find(added.Folder) is { } folder)
+        if (added.Folder != FolderId.Inbox && folders.Find(added.Folder) is { } folder)
         {
             folder.UidNext = new Uid(added.Uid.Value + 1);
         }
@@ -90,15 +90,15 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     /// </summary>
     public void Grow(FolderId folder, long octets)
     {
-        book.Grow(folder, octets);
+        folders.Grow(folder, octets);
         _unlistedOctets += folder == FolderId.Inbox ? octets : 0;
     }
 
     /// <summary>Returns the folder's UIDNEXT, or null if the folder does not exist.</summary>
-    public Uid? UidNext(FolderId folder) => folder == FolderId.Inbox ? state.UidNext : book.Find(folder)?.UidNext;
+    public Uid? UidNext(FolderId folder) => folder == FolderId.Inbox ? state.UidNext : folders.Find(folder)?.UidNext;
 
     /// <summary>Restores the given keyword list after a decision that added keywords could not be queued.</summary>
-    public void Undo(ImmutableArray<string> keywords) => book.Unname(keywords);
+    public void Undo(ImmutableArray<string> keywords) => folders.Unname(keywords);
 
     /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     public FolderDecision Decide(
@@ -140,12 +140,12 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         }
 
         var modSeq = NextModSeq;
-        var (removed, added) = set.Flags.KeywordsIn(book.Keywords);
+        var (removed, added) = set.Flags.KeywordsIn(folders.Keywords);
         var isCertain = operations.Count > 0;
         operations.Add(new StoreOperation.SetFlags(
             state.Mailbox, set.Folder, set.Numbers, set.Flags.Removed, set.Flags.Added, removed.First, added.First,
             modSeq, set.UnchangedSince));
-        if (book.Keywords.Length > KeywordSet.FirstCount && (removed.More ?? added.More) is not null)
+        if (folders.Keywords.Length > KeywordSet.FirstCount && (removed.More ?? added.More) is not null)
         {
             operations.Add(new StoreOperation.SetMoreKeywords(
                 state.Mailbox, set.Folder, set.Numbers, removed.More, added.More, modSeq, set.UnchangedSince));
@@ -166,7 +166,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             new StoreOperation.SetFlags(state.Mailbox, folder, [], default, default, 0, 0, NextModSeq, null),
             new StoreOperation.DeleteFolder(state.Mailbox, folder),
         ],
-        new MailboxEvent.Elsewhere(state.LastNumber, NextModSeq), () => book.Remove(folder));
+        new MailboxEvent.Elsewhere(state.LastNumber, NextModSeq), () => folders.Remove(folder));
 
     private FolderDecision Remove(MailboxChange.Remove remove)
     {
@@ -189,7 +189,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
         MailboxChange.Put put, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now)
     {
         var isInbox = put.Folder == FolderId.Inbox;
-        if (book.Find(put.Folder) is not { } folder)
+        if (folders.Find(put.Folder) is not { } folder)
         {
             return Conflict;
         }
@@ -254,7 +254,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             var uid = new Uid(first.Value + (uint)i);
             number = Next(number, now);
             var date = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate);
-            var keywords = book.FindKeywords(message.Keywords);
+            var keywords = folders.FindKeywords(message.Keywords);
             if (keywords.More is not null)
             {
                 more.Add((keywords.More, number));
@@ -283,7 +283,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     private FolderDecision Import(
         MailboxChange.Import import, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now)
     {
-        if (bodies is not [var body] || book.Find(import.Folder) is not { } folder)
+        if (bodies is not [var body] || folders.Find(import.Folder) is not { } folder)
         {
             return Conflict;
         }
@@ -303,18 +303,18 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             return Limit;
         }
 
-        var (before, uidValidity) = (folder.UidValidity, kept ?? book.Next(now).UidValidity);
+        var (before, uidValidity) = (folder.UidValidity, kept ?? folders.Next(now).UidValidity);
         if (uidValidity != before)
         {
             operations.Add(new StoreOperation.SetUids(state.Mailbox, import.Folder, uidValidity, uid));
             folder.UidValidity = uidValidity;
-            book.Raise(uidValidity);
+            folders.Raise(uidValidity);
         }
 
         var (message, modSeq, number) = (import.Message, NextModSeq, Next(state.LastNumber, now));
         var date = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate);
         var isCertain = operations.Count > 0;
-        var keywords = book.FindKeywords(message.Keywords);
+        var keywords = folders.FindKeywords(message.Keywords);
         operations.Add(body);
         operations.Add(new StoreOperation.InsertMessage(
             state.Mailbox, import.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
@@ -338,7 +338,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
 
     private FolderDecision End(MailboxChange.EndImport end, DateTimeOffset now)
     {
-        if (book.Find(end.Folder) is not { } folder)
+        if (folders.Find(end.Folder) is not { } folder)
         {
             return Conflict;
         }
@@ -364,13 +364,13 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
 
     private FolderDecision Create(MailboxChange.CreateFolders create, DateTimeOffset now)
     {
-        if (book.Count + create.Folders.Length > FolderBook.FoldersMost)
+        if (folders.Count + create.Folders.Length > FolderBook.FoldersMost)
         {
             return Limit;
         }
 
         ImmutableArray<(NewFolder Folder, (FolderId Id, UidValidity UidValidity) Place)> made =
-            [.. create.Folders.Select(folder => (folder, book.Next(now)))];
+            [.. create.Folders.Select(folder => (folder, folders.Next(now)))];
         return Of([.. made.Select(each => new StoreOperation.InsertFolder(
             state.Mailbox, each.Place.Id, each.Folder.Name, each.Place.UidValidity, each.Folder.SpecialUse))]) with
         {
@@ -378,7 +378,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
             {
                 foreach (var (folder, place) in made)
                 {
-                    book.Add(new FolderPlace(place.Id, place.UidValidity, new Uid(1), 0, folder.SpecialUse));
+                    folders.Add(new FolderPlace(place.Id, place.UidValidity, new Uid(1), 0, folder.SpecialUse));
                 }
             },
         };
@@ -401,17 +401,17 @@ internal sealed class FolderChanges(MailboxState state, FolderBook book, long? u
     /// <summary>Assigns bits to new keywords. Returns false if the mailbox is at its keyword limit.</summary>
     private bool TryName(ImmutableArray<string> keywords, ImmutableArray<StoreOperation>.Builder operations)
     {
-        var known = book.FindKeywords(keywords);
+        var known = folders.FindKeywords(keywords);
         string[] missing = keywords.IsEmpty ? []
-            : [.. keywords.Except(known.NamesIn(book.Keywords), StringComparer.OrdinalIgnoreCase)];
-        if (!book.TryUse(known, missing.Length, missing.Sum(static name => (long)name.Length)))
+            : [.. keywords.Except(known.NamesIn(folders.Keywords), StringComparer.OrdinalIgnoreCase)];
+        if (!folders.TryUse(known, missing.Length, missing.Sum(static name => (long)name.Length)))
         {
             return false;
         }
 
         foreach (var keyword in missing)
         {
-            var (before, bit) = (book.Keywords, book.Name(keyword));
+            var (before, bit) = (folders.Keywords, folders.Name(keyword));
             operations.Add(
                 new StoreOperation.InsertKeyword(state.Mailbox, bit, keyword, before.ElementAtOrDefault(bit)));
         }

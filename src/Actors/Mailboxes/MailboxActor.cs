@@ -25,41 +25,41 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     private bool _isAfterRestart;
     private bool _waitsForQuiet;
 
-    public MailboxActor(MailboxDependencies parts)
-        : base(parts)
+    public MailboxActor(MailboxDependencies dependencies)
+        : base(dependencies)
     {
-        State = Away;
+        State = Unloaded;
         _row = ShardId.Of(Mailbox);
-        _loading = new MailboxLoading(Mailbox, parts, this);
+        _loading = new MailboxLoading(Mailbox, dependencies, this);
     }
 
     public IStash Stash { get; set; } = null!;
 
     protected override bool IsQuiet => _ledger is not { IsQuiet: false } && !_loading.IsRunning && Stash.IsEmpty;
 
-    private MailboxStash Waiting => new(Stash, Parts.ActorsMetrics);
+    private MailboxStash Waiting => new(Stash, Dependencies.ActorsMetrics);
 
-    private DateTimeOffset Now => Parts.Time.GetUtcNow();
+    private DateTimeOffset Now => Dependencies.Time.GetUtcNow();
 
-    private TimeSpan Elapsed => Parts.Time.GetElapsedTime(_since);
+    private TimeSpan Elapsed => Dependencies.Time.GetElapsedTime(_since);
 
     /// <summary>Returns the Props that all mailbox actors share. Each gets its mailbox id from its name.</summary>
-    public static Props Props(MailboxDependencies parts) => Akka.Actor.Props.Create<MailboxActor>(parts)
+    public static Props Props(MailboxDependencies dependencies) => Akka.Actor.Props.Create<MailboxActor>(dependencies)
         .WithDispatcher(NodeActors.AskedDispatcher).WithMailbox("mailcluster.requests")
-        .WithStashCapacity(parts.Options.StashCapacity);
+        .WithStashCapacity(dependencies.Options.StashCapacity);
 
     /// <summary>Runs on the store writer's thread.</summary>
     public void Ended(CommitUnit unit, CommitOutcome outcome)
     {
-        Parts.News.Tell(Mailbox, MailboxNotifications.Committed);
+        Dependencies.Notifications.Notify(Mailbox, MailboxNotifications.Committed);
         _self.Answer(new MailboxProtocol.CommitEnded(unit, outcome));
-        Parts.Outstanding.End(Mailbox, unit);
+        Dependencies.Outstanding.End(Mailbox, unit);
     }
 
     /// <summary>Runs on the thread of the delivery's last mailbox.</summary>
     public void Placed(Deliver delivery)
     {
-        Parts.Outstanding.Release(Mailbox, delivery);
+        Dependencies.Outstanding.Release(Mailbox, delivery);
         _self.Answer(new MailboxProtocol.Released(delivery));
     }
 
@@ -73,7 +73,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     /// <summary>Requeues the stashed requests, which a restarted actor handles and a stop refuses.</summary>
     protected override void PostStop()
     {
-        _ledger?.GiveUp(_ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
+        _ledger?.GiveUp(_ledger.IsOwnedHere ? AskFailure.Failed : AskFailure.Interrupted);
         Stash.UnstashAll();
         base.PostStop();
     }
@@ -92,7 +92,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         _ledger = null;
         _epoch = NoEpoch;
         ReleaseMemory();
-        State = Away;
+        State = Unloaded;
         Stash.UnstashAll();
     }
 
@@ -112,7 +112,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
             case MailboxProtocol.IRequest request:
                 if (IsLoadedHere(request))
                 {
-                    Waiting.PutAside(request, Asker);
+                    Waiting.Defer(request, Asker);
                 }
 
                 break;
@@ -175,19 +175,19 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         {
             // The request was refused, or stashed for the load that has just started.
         }
-        else if (Elapsed < Parts.Options.RetryAfter)
+        else if (Elapsed < Dependencies.Options.RetryAfter)
         {
             request.Refuse(AskFailure.Failed, Asker);
         }
         else
         {
-            Waiting.PutAside(request, Asker);
+            Waiting.Defer(request, Asker);
             Load();
         }
     }
 
     /// <summary>The state in which the mailbox is not in memory. On its owner, a request loads it.</summary>
-    private void Away(object message)
+    private void Unloaded(object message)
     {
         if (message is not MailboxProtocol.IRequest request)
         {
@@ -216,28 +216,28 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     /// </summary>
     private bool IsLoadedHere(MailboxProtocol.IRequest request)
     {
-        var home = Parts.Homes.Find(_row);
-        if (home.Kind != HomeKind.Here)
+        var owner = Dependencies.Owners.Find(_row);
+        if (owner.Kind != HomeKind.Here)
         {
             // Keep the loaded state, which stays valid unless another node becomes the owner.
             request.Refuse(AskFailure.NotHere, Asker);
             return false;
         }
 
-        if (home.Epoch == _epoch)
+        if (owner.Epoch == _epoch)
         {
             return true;
         }
 
         if (!TryReserveMemory())
         {
-            Refusal.Lost(Parts.ActorsMetrics, request, AskFailure.MailboxFull, Asker);
+            Refusal.Lost(Dependencies.ActorsMetrics, request, AskFailure.MailboxFull, Asker);
             return false;
         }
 
         // Other nodes may have written in the meantime.
         _ledger?.GiveUp(AskFailure.Interrupted);
-        Waiting.PutAside(request, Asker);
+        Waiting.Defer(request, Asker);
         Load();
         return false;
     }
@@ -273,8 +273,8 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     private void Discard(MailboxLedger ledger)
     {
         var wasRollingBack = ledger.IsRollingBack;
-        Parts.Metrics.Reloading();
-        ledger.GiveUp(ledger.IsAtHome ? AskFailure.Failed : AskFailure.Interrupted);
+        Dependencies.Metrics.Reloading();
+        ledger.GiveUp(ledger.IsOwnedHere ? AskFailure.Failed : AskFailure.Interrupted);
         _isAfterFailure = true;
         if (wasRollingBack)
         {
@@ -294,7 +294,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         var isReleased = ledger.TryRelease(unit);
         if (!ledger.TryEnd(unit, outcome))
         {
-            MailboxLog.Reloading(Parts.Log, Mailbox.Value, outcome);
+            MailboxLog.Reloading(Dependencies.Log, Mailbox.Value, outcome);
             Discard(ledger);
             return;
         }
@@ -319,15 +319,15 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     {
         _ledger = null;
         _waitsForQuiet = false;
-        var home = Parts.Homes.Find(_row);
-        if (home.Kind != HomeKind.Here || !TryReserveMemory())
+        var owner = Dependencies.Owners.Find(_row);
+        if (owner.Kind != HomeKind.Here || !TryReserveMemory())
         {
             Unload();
             return;
         }
 
-        _epoch = home.Epoch;
-        _since = Parts.Time.GetTimestamp();
+        _epoch = owner.Epoch;
+        _since = Dependencies.Time.GetTimestamp();
         State = Loading;
         if (!_loading.TryBegin(Self))
         {
@@ -337,7 +337,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
 
     private void OnLoaded(MailboxProtocol.Loaded loaded)
     {
-        if (!IsStillHome())
+        if (!IsStillOwner())
         {
             Unload(); // The stashed requests are refused or trigger a new load.
             return;
@@ -345,14 +345,14 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
 
         if (loaded.Image is not { } image)
         {
-            Parts.Metrics.LoadEnded(Elapsed, failed: false, missing: true);
-            MailboxLog.Missing(Parts.Log, Mailbox.Value);
+            Dependencies.Metrics.LoadEnded(Elapsed, failed: false, missing: true);
+            MailboxLog.Missing(Dependencies.Log, Mailbox.Value);
             State = Missing;
             Stash.UnstashAll();
             return;
         }
 
-        Parts.Metrics.LoadEnded(Elapsed, failed: false, missing: false);
+        Dependencies.Metrics.LoadEnded(Elapsed, failed: false, missing: false);
         _ledger = _loading.NewLedger(image, loaded.Quota, new ShardEpoch(_row, _epoch));
         if (!_isAfterFailure)
         {
@@ -363,7 +363,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
         if ((_isAfterFailure || _isAfterRestart) && image.ModSeq != MailboxNotifications.Committed)
         {
             // Writes queued after the failed one may have been committed without a notification.
-            Parts.News.Tell(Mailbox, image.ModSeq);
+            Dependencies.Notifications.Notify(Mailbox, image.ModSeq);
         }
 
         (_isAfterFailure, _isAfterRestart) = (false, false);
@@ -374,23 +374,24 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
 
     private void OnLoadFailed(Exception failure)
     {
-        if (!IsStillHome())
+        if (!IsStillOwner())
         {
             Unload();
             return;
         }
 
-        Parts.Metrics.LoadEnded(Elapsed, failed: true, missing: false);
-        MailboxLog.LoadFailed(Parts.Log, Mailbox.Value, failure);
+        Dependencies.Metrics.LoadEnded(Elapsed, failed: true, missing: false);
+        MailboxLog.LoadFailed(Dependencies.Log, Mailbox.Value, failure);
         BecomeUnavailable();
     }
 
     /// <summary>Returns whether this node still owns the mailbox under the epoch in which the load began.</summary>
-    private bool IsStillHome() => Parts.Homes.Find(_row) is { Kind: HomeKind.Here } home && home.Epoch == _epoch;
+    private bool IsStillOwner() =>
+        Dependencies.Owners.Find(_row) is { Kind: HomeKind.Here } owner && owner.Epoch == _epoch;
 
     private void BecomeUnavailable()
     {
-        _since = Parts.Time.GetTimestamp();
+        _since = Dependencies.Time.GetTimestamp();
         State = Unavailable;
         Stash.UnstashAll();
     }

@@ -27,10 +27,10 @@ internal abstract class MailboxEntity : UntypedActor
     private CollectionWriter? _collections;
     private Phase _phase;
 
-    protected MailboxEntity(MailboxDependencies parts)
+    protected MailboxEntity(MailboxDependencies dependencies)
     {
-        Parts = parts;
-        _live = parts.Live.Add(Self, ShardId.Of(Mailbox));
+        Dependencies = dependencies;
+        _live = dependencies.Live.Add(Self, ShardId.Of(Mailbox));
     }
 
     private enum Phase
@@ -49,7 +49,7 @@ internal abstract class MailboxEntity : UntypedActor
 
     protected MailboxId Mailbox { get; } = EntityAddress.MailboxOf(Context.Self.Path.Name);
 
-    protected MailboxDependencies Parts { get; }
+    protected MailboxDependencies Dependencies { get; }
 
     /// <summary>The reply address of the current request.</summary>
     protected IActorRef Asker { get; private set; } = ActorRefs.Nobody;
@@ -69,9 +69,9 @@ internal abstract class MailboxEntity : UntypedActor
     protected abstract void Unload();
 
     /// <summary>Counts the mailbox as loaded. Returns false if the node has too many.</summary>
-    protected bool TryReserveMemory() => Parts.Live.TryCount(_live, Parts.Options.AliveMaxOfShard);
+    protected bool TryReserveMemory() => Dependencies.Live.TryCount(_live, Dependencies.Options.AliveMaxOfShard);
 
-    protected void ReleaseMemory() => Parts.Live.Uncount(_live);
+    protected void ReleaseMemory() => Dependencies.Live.Uncount(_live);
 
     protected void EndSubscriptions() => _subscribers?.End();
 
@@ -79,7 +79,7 @@ internal abstract class MailboxEntity : UntypedActor
     {
         switch (message)
         {
-            case EntityEnvelope envelope when !envelope.IsExpired(Parts.Time):
+            case EntityEnvelope envelope when !envelope.IsExpired(Dependencies.Time):
                 Open(envelope);
                 break;
             case EntityEnvelope:
@@ -124,22 +124,22 @@ internal abstract class MailboxEntity : UntypedActor
 
     protected override void PostStop()
     {
-        Parts.Live.Remove(_live);
+        Dependencies.Live.Remove(_live);
         _collections?.Stop();
         EndSubscriptions();
     }
 
     private void Open(EntityEnvelope envelope)
     {
-        var relay = Parts.Shards.Relay;
-        var isRemote = relay is not null && envelope.From != relay.Homes.Self;
+        var relay = Dependencies.Shards.Relay;
+        var isRemote = relay is not null && envelope.From != relay.Owners.Self;
         Asker = envelope.ReplyTo;
 
         // A mailbox that is in use is never asked to passivate, so its subscriptions expire here.
         _subscribers?.DropExpired();
         if (envelope.Message is not WatchMailbox)
         {
-            Parts.Live.Keep(_live, SweepsPerIdleTimeout + 1);
+            Dependencies.Live.Keep(_live, SweepsPerIdleTimeout + 1);
         }
 
         switch (envelope.Message)
@@ -154,7 +154,7 @@ internal abstract class MailboxEntity : UntypedActor
                 // The delivery was cancelled.
                 break;
             case MailboxProtocol.TakeSnapshot take when isRemote:
-                Asker = Parts.Streams!.EncodeFor(Asker, take.Known);
+                Asker = Dependencies.Streams!.EncodeFor(Asker, take.Known);
                 State(take);
                 break;
             case MailboxProtocol.Change change when envelope.Key is { } key:
@@ -164,14 +164,14 @@ internal abstract class MailboxEntity : UntypedActor
                 State(request);
                 break;
             case WatchMailbox:
-                if (isRemote && Parts.Homes.Find(_live.Shard).Kind == HomeKind.Here)
+                if (isRemote && Dependencies.Owners.Find(_live.Shard).Kind == HomeKind.Here)
                 {
-                    (_subscribers ??= new MailboxSubscribers(Mailbox, Parts, relay!)).Subscribe(envelope.From);
+                    (_subscribers ??= new MailboxSubscribers(Mailbox, Dependencies, relay!)).Subscribe(envelope.From);
                 }
 
                 break;
             case CollectionChange or CollectionPart:
-                (_collections ??= new CollectionWriter(Mailbox, Parts, Self)).Receive(envelope);
+                (_collections ??= new CollectionWriter(Mailbox, Dependencies, Self)).Receive(envelope);
                 break;
             case ChangeMailbox part:
                 Wake();
@@ -187,7 +187,7 @@ internal abstract class MailboxEntity : UntypedActor
 
     private void Assemble(EntityEnvelope envelope, ChangeMailbox part)
     {
-        if (!Parts.ChangeParts.TryTake(envelope.From, part, out var whole))
+        if (!Dependencies.ChangeParts.TryTake(envelope.From, part, out var whole))
         {
             Asker.Answer(ClusterChanges.PartsMissing);
         }
@@ -216,7 +216,7 @@ internal abstract class MailboxEntity : UntypedActor
         {
             _phase = Phase.Passivating;
             NodeSetup.Of(Context.System).Metrics.Passivated();
-            Context.Parent.Tell(Parts.Shards.Passivate);
+            Context.Parent.Tell(Dependencies.Shards.Passivate);
         }
     }
 }

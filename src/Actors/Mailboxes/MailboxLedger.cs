@@ -16,11 +16,11 @@ namespace MailCluster.Actors.Mailboxes;
 /// applies their outcomes. It belongs to one actor instance, which discards it and reloads the mailbox whenever the
 /// state may be wrong.
 /// </summary>
-/// <param name="home">
+/// <param name="ownership">
 /// The shard epoch under which the mailbox was loaded. All writes use this epoch (invariant I3).
 /// </param>
 internal sealed class MailboxLedger(
-    MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch home, MailboxDependencies parts,
+    MailboxState state, FolderChanges folders, QuotaWatch watch, ShardEpoch ownership, MailboxDependencies dependencies,
     IDeliveryParticipant participant)
 {
     private readonly PendingWrites _pending = new();
@@ -53,7 +53,7 @@ internal sealed class MailboxLedger(
     /// </summary>
     public void SendSnapshot(IActorRef reader)
     {
-        if (home.Epoch != 0 && _pending.LastDeliveryOrChange() is { } write)
+        if (ownership.Epoch != 0 && _pending.LastDeliveryOrChange() is { } write)
         {
             (write.Readers ??= []).Add(reader);
         }
@@ -80,8 +80,8 @@ internal sealed class MailboxLedger(
     /// Whether this node still owns the mailbox. Check it after counting a write as outstanding. A handoff first marks
     /// the shard as moving and then looks for outstanding writes, so at least one side sees the other.
     /// </summary>
-    public bool IsAtHome => home.Epoch == 0
-        || (parts.Homes.Find(home.Shard) is { Kind: HomeKind.Here } now && now.Epoch == home.Epoch);
+    public bool IsOwnedHere => ownership.Epoch == 0
+        || (dependencies.Owners.Find(ownership.Shard) is { Kind: HomeKind.Here } now && now.Epoch == ownership.Epoch);
 
     /// <summary>Picks up the unfinished work that the load has found.</summary>
     public void Begin(MailboxImage image)
@@ -90,7 +90,7 @@ internal sealed class MailboxLedger(
         CollectionOctets = image.CollectionOctets;
         if (image.UnfinishedCopy is { } unfinished)
         {
-            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, unfinished);
+            _copy = new LargeCopy(state, folders, dependencies.Options.MessagesPerCommit, unfinished);
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed class MailboxLedger(
         {
             if (decision.Refusal == MailboxRefusal.UidsExhausted)
             {
-                MailboxLog.UidsExhausted(parts.Log, state.Mailbox.Value);
+                MailboxLog.UidsExhausted(dependencies.Log, state.Mailbox.Value);
             }
 
             deliver.TryGiveUp(decision.Refusal);
@@ -147,10 +147,10 @@ internal sealed class MailboxLedger(
 
         watch.Refresh();
         RearmWarning();
-        parts.Outstanding.Begin(state.Mailbox, deliver.IsShared ? deliver : null);
-        if (!IsAtHome)
+        dependencies.Outstanding.Begin(state.Mailbox, deliver.IsShared ? deliver : null);
+        if (!IsOwnedHere)
         {
-            parts.Outstanding.End(state.Mailbox, deliver.Unit);
+            dependencies.Outstanding.End(state.Mailbox, deliver.Unit);
             deliver.Refuse(AskFailure.NotHere, ActorRefs.Nobody);
             return;
         }
@@ -158,10 +158,10 @@ internal sealed class MailboxLedger(
         Guard(deliver.Unit);
         var (join, write) = copies.IsDefault
             ? DeliveryJoins.Join(deliver, added, Write(added), state, folders, participant)
-            : DeliveryJoins.JoinFiled(deliver, copies, state, folders, participant, parts.Metrics, now);
+            : DeliveryJoins.JoinFiled(deliver, copies, state, folders, participant, dependencies.Metrics, now);
         if (write is null)
         {
-            parts.Outstanding.End(state.Mailbox, deliver.Unit);
+            dependencies.Outstanding.End(state.Mailbox, deliver.Unit);
             return;
         }
 
@@ -172,7 +172,7 @@ internal sealed class MailboxLedger(
         }
         else
         {
-            parts.Outstanding.Release(state.Mailbox, deliver);
+            dependencies.Outstanding.Release(state.Mailbox, deliver);
         }
 
         deliver.Continue(join);
@@ -214,7 +214,7 @@ internal sealed class MailboxLedger(
             (_, { } below) => Contribute(
                 write, Write(removed), new StoreOperation.RearmWarning(state.Mailbox, below)),
         };
-        if (!isPlaced && IsAtHome)
+        if (!isPlaced && IsOwnedHere)
         {
             asker.Answer(MailboxProtocol.Removed.No);
         }
@@ -235,9 +235,10 @@ internal sealed class MailboxLedger(
     public bool TryChange(MailboxProtocol.Change change, IActorRef asker, DateTimeOffset now)
     {
         if (change is { Value: MailboxChange.Put { From: null } copy, Bodies.IsEmpty: true }
-            && copy.Messages.Length > parts.Options.MessagesPerCommit)
+            && copy.Messages.Length > dependencies.Options.MessagesPerCommit)
         {
-            _copy = new LargeCopy(state, folders, parts.Options.MessagesPerCommit, copy, asker) { Key = change.Key };
+            _copy =
+                new LargeCopy(state, folders, dependencies.Options.MessagesPerCommit, copy, asker) { Key = change.Key };
             return true;
         }
 
@@ -374,7 +375,7 @@ internal sealed class MailboxLedger(
             case Deliver deliver when waitsForQuiet || CollidesWithCopy(deliver):
             case MailboxProtocol.Remove or MailboxProtocol.Change when waitsForQuiet || IsCopying:
             case CollectionProtocol.Commit when waitsForQuiet || IsHeld:
-                stash.PutAside(request, asker);
+                stash.Defer(request, asker);
                 break;
             case MailboxProtocol.TakeSnapshot or MailboxProtocol.Remove or MailboxProtocol.Show
                 when !IsInboxListed:
@@ -410,7 +411,7 @@ internal sealed class MailboxLedger(
 
     private void AnswerUnchanged(IActorRef asker)
     {
-        if (IsAtHome)
+        if (IsOwnedHere)
         {
             asker.Answer(MailboxProtocol.Changed.Not(isConflict: false));
         }
@@ -426,10 +427,10 @@ internal sealed class MailboxLedger(
         {
             case MailboxEvent.MessageAdded added:
                 folders.Publish(added);
-                parts.Metrics.Added();
+                dependencies.Metrics.Added();
                 break;
             case MailboxEvent.MessagesRemoved removed:
-                parts.Metrics.Removed(removed.Numbers.Length);
+                dependencies.Metrics.Removed(removed.Numbers.Length);
                 break;
         }
 
@@ -449,7 +450,7 @@ internal sealed class MailboxLedger(
         if (write.Event is not null)
         {
             // Notify the listeners before replying, so that the caller sees its own change.
-            parts.News.Tell(state.Mailbox, write.Event.ModSeq);
+            dependencies.Notifications.Notify(state.Mailbox, write.Event.ModSeq);
         }
 
         if (write.IsAnswered)
@@ -474,11 +475,11 @@ internal sealed class MailboxLedger(
 
     public bool Contribute(PendingWrite write, params ReadOnlySpan<StoreOperation> operations)
     {
-        parts.Outstanding.Begin(state.Mailbox);
+        dependencies.Outstanding.Begin(state.Mailbox);
         Guard(write.Unit);
-        if (!IsAtHome || !write.Unit.Contribute(parts.Committer, participant, operations))
+        if (!IsOwnedHere || !write.Unit.Contribute(dependencies.Committer, participant, operations))
         {
-            parts.Outstanding.End(state.Mailbox);
+            dependencies.Outstanding.End(state.Mailbox);
             return false;
         }
 
@@ -495,10 +496,10 @@ internal sealed class MailboxLedger(
         if (write.Event is not null)
         {
             state.Abandon(write.Event);
-            parts.Metrics.Abandoned();
+            dependencies.Metrics.Abandoned();
         }
 
-        if (write.Outcome == CommitOutcome.StoreFailed && !IsAtHome)
+        if (write.Outcome == CommitOutcome.StoreFailed && !IsOwnedHere)
         {
             // Nothing was written. The caller retries at the new owner.
             write.Asker.Refuse(AskFailure.NotHere);
@@ -521,9 +522,9 @@ internal sealed class MailboxLedger(
 
     private void Guard(CommitUnit unit)
     {
-        if (home.Epoch != 0)
+        if (ownership.Epoch != 0)
         {
-            unit.Guard(home);
+            unit.Guard(ownership);
         }
     }
 

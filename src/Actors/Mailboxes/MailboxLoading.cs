@@ -12,7 +12,8 @@ namespace MailCluster.Actors.Mailboxes;
 /// there are such writes, an empty write batch (the fence) is queued after them, and the load starts when it ends.
 /// Nothing blocks: the ends of the fence and of the load arrive as messages.
 /// </summary>
-internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies parts, IDeliveryParticipant participant)
+internal sealed class MailboxLoading(
+    MailboxId mailbox, MailboxDependencies dependencies, IDeliveryParticipant participant)
 {
     private CommitUnit? _fence;
     private object? _ticket;
@@ -26,23 +27,23 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
     public bool TryBegin(IActorRef self)
     {
         _ticket = null;
-        if (!parts.Outstanding.Any(mailbox))
+        if (!dependencies.Outstanding.Any(mailbox))
         {
             Load(self);
             return true;
         }
 
         // Cancel a delivery that is still passing through other mailboxes. It would be queued after the fence.
-        parts.Outstanding.Held(mailbox)?.TryGiveUp();
-        parts.Metrics.Fenced();
-        parts.Outstanding.Begin(mailbox);
+        dependencies.Outstanding.Held(mailbox)?.TryGiveUp();
+        dependencies.Metrics.Fenced();
+        dependencies.Outstanding.Begin(mailbox);
         _fence = new CommitUnit(1);
-        if (_fence.Contribute(parts.Committer, participant))
+        if (_fence.Contribute(dependencies.Committer, participant))
         {
             return true;
         }
 
-        parts.Outstanding.End(mailbox);
+        dependencies.Outstanding.End(mailbox);
         _fence = null;
         return false;
     }
@@ -74,14 +75,14 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
         return true;
     }
 
-    public MailboxLedger NewLedger(MailboxImage image, MailboxQuota? quota, ShardEpoch home)
+    public MailboxLedger NewLedger(MailboxImage image, MailboxQuota? quota, ShardEpoch ownership)
     {
         var state = new MailboxState(
             mailbox, image.LastNumber, image.ModSeq, image.Folders.First(IsInbox).UidNext, image.Inbox,
             image.ForeignUniqueIds, image.TakenNumbers.AsSpan());
-        var watch = new QuotaWatch(mailbox, parts.Notices, quota, image.IsWarned);
-        var folders = FolderChanges.Of(state, image, parts.KnownFolders);
-        var ledger = new MailboxLedger(state, folders, watch, home, parts, participant);
+        var watch = new QuotaWatch(mailbox, dependencies.Notices, quota, image.IsWarned);
+        var folders = FolderChanges.Of(state, image, dependencies.KnownFolders);
+        var ledger = new MailboxLedger(state, folders, watch, ownership, dependencies, participant);
         ledger.Begin(image);
         return ledger;
     }
@@ -98,11 +99,12 @@ internal sealed class MailboxLoading(MailboxId mailbox, MailboxDependencies part
     private async Task<MailboxProtocol.Loaded> ReadAsync(object ticket)
     {
         var loadsAll = LoadsAll;
-        var quota = parts.Notices is { Quotas: var quotas }
+        var quota = dependencies.Notices is { Quotas: var quotas }
             ? await quotas.FindAsync(mailbox, CancellationToken.None) : null;
         var image = loadsAll
-            ? await parts.Store.LoadAsync(mailbox, CancellationToken.None)
-            : await parts.Store.LoadBriefAsync(mailbox, parts.Options.InboxListedMax, CancellationToken.None);
+            ? await dependencies.Store.LoadAsync(mailbox, CancellationToken.None)
+            : await dependencies.Store.LoadBriefAsync(
+                mailbox, dependencies.Options.InboxListedMax, CancellationToken.None);
         return image is null || image.Folders.Any(IsInbox) ? new(ticket, image, quota) : throw new NoInboxException();
     }
 }

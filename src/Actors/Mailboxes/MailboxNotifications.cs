@@ -30,7 +30,7 @@ internal sealed class MailboxNotifications
         }
     }
 
-    public void Tell(MailboxId mailbox, ModSeq modSeq)
+    public void Notify(MailboxId mailbox, ModSeq modSeq)
     {
         if (_listeners.TryGetValue(mailbox, out var listeners))
         {

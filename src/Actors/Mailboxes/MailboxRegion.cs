@@ -23,7 +23,7 @@ public sealed class MailboxRegion
     /// <summary>A backstop that is far longer than any commit. The caller of a handoff has its own timeout.</summary>
     private static readonly TimeSpan LongestLeave = TimeSpan.FromMinutes(1);
 
-    private readonly MailboxDependencies _parts;
+    private readonly MailboxDependencies _dependencies;
 
     /// <param name="notices">If null, no quota warnings are sent.</param>
     /// <param name="homes">Null on a single node.</param>
@@ -37,31 +37,31 @@ public sealed class MailboxRegion
         QuotaNotices? notices = null,
         IShardHomes? homes = null)
     {
-        _parts = new MailboxDependencies(
+        _dependencies = new MailboxDependencies(
             shards, store, committer, new OutstandingWrites(), options, metrics, notices,
             log.CreateLogger("MailCluster.Mailboxes"), homes ?? LoneHomes.Instance, NodeSetup.Of(shards.System).Time);
         Writes = shards.Relay is { } relay ? new MailboxWrites(relay, store) : null;
-        shards.Mailboxes = MailboxActor.Props(_parts);
-        shards.Relay?.LinkDown += _parts.ChangeParts.Drop;
+        shards.Mailboxes = MailboxActor.Props(_dependencies);
+        shards.Relay?.LinkDown += _dependencies.ChangeParts.Drop;
     }
 
     /// <summary>The number of mailboxes in memory.</summary>
-    public int Count => _parts.Live.Counted;
+    public int Count => _dependencies.Live.Counted;
 
-    internal MailboxOptions Options => _parts.Options;
+    internal MailboxOptions Options => _dependencies.Options;
 
-    internal ICommitter Committer => _parts.Committer;
+    internal ICommitter Committer => _dependencies.Committer;
 
     /// <summary>Change notifications for the mailboxes that this node owns.</summary>
-    internal MailboxNotifications News => _parts.News;
+    internal MailboxNotifications Notifications => _dependencies.Notifications;
 
-    internal Folders.KnownFolders KnownFolders => _parts.KnownFolders;
+    internal Folders.KnownFolders KnownFolders => _dependencies.KnownFolders;
 
-    internal IShardHomes Homes => _parts.Homes;
+    internal IShardHomes Owners => _dependencies.Owners;
 
-    internal TimeProvider Time => _parts.Time;
+    internal TimeProvider Time => _dependencies.Time;
 
-    internal ShardActors Shards => _parts.Shards;
+    internal ShardActors Shards => _dependencies.Shards;
 
     /// <summary>Null on a single node.</summary>
     internal EntityRelay? Relay => Shards.Relay;
@@ -69,9 +69,9 @@ public sealed class MailboxRegion
     /// <summary>Null on a single node.</summary>
     internal MailboxWrites? Writes { get; }
 
-    internal MailboxDependencies Parts => _parts;
+    internal MailboxDependencies Dependencies => _dependencies;
 
-    internal bool IsHome(MailboxId mailbox) => Homes.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
+    internal bool IsHome(MailboxId mailbox) => Owners.Find(ShardId.Of(mailbox)).Kind == HomeKind.Here;
 
     /// <inheritdoc cref="EntityRelay.AskAsync"/>
     internal ValueTask<TReply> AskAsync<TReply>(MailboxId mailbox, object request, TimeSpan deadline, bool isRepeatable)
@@ -119,13 +119,13 @@ public sealed class MailboxRegion
     /// </summary>
     internal async Task LeaveAsync(IReadOnlySet<int> rows, CancellationToken cancellationToken)
     {
-        foreach (var held in _parts.Outstanding.Held(rows))
+        foreach (var held in _dependencies.Outstanding.Held(rows))
         {
             held.Refuse(AskFailure.NotHere, ActorRefs.Nobody);
         }
 
         var none = new Question<bool>(Shards.System);
-        _parts.Outstanding.TellWhenNone(rows, none);
+        _dependencies.Outstanding.NotifyWhenNone(rows, none);
         using var cancelled = cancellationToken.UnsafeRegister(
             static none => ((IActorRef)none!).Refuse(AskFailure.Stopped), none);
         try
@@ -135,7 +135,7 @@ public sealed class MailboxRegion
         catch (AskFailedException)
         {
             // The store's epoch check rejects any write that is still pending.
-            _parts.Outstanding.Forget(none);
+            _dependencies.Outstanding.Forget(none);
         }
     }
 
@@ -144,7 +144,7 @@ public sealed class MailboxRegion
     {
         foreach (var (shard, epoch) in shards)
         {
-            foreach (var entity in _parts.Live.Find(ShardGroup.Of(shard), entity => entity.Shard == shard))
+            foreach (var entity in _dependencies.Live.Find(ShardGroup.Of(shard), entity => entity.Shard == shard))
             {
                 entity.Actor.Answer(new MailboxProtocol.Left(epoch));
             }
@@ -155,15 +155,15 @@ public sealed class MailboxRegion
 /// <summary>The dependencies that the mailbox actors of a node share.</summary>
 internal sealed record MailboxDependencies(
     ShardActors Shards, IMailboxStore Store, ICommitter Committer, OutstandingWrites Outstanding,
-    MailboxOptions Options, MailboxMetrics Metrics, QuotaNotices? Notices, ILogger Log, IShardHomes Homes,
+    MailboxOptions Options, MailboxMetrics Metrics, QuotaNotices? Notices, ILogger Log, IShardHomes Owners,
     TimeProvider Time)
 {
     /// <summary>Beyond this many subscriptions, other nodes get no notifications and query the store instead.</summary>
     private const int SubscriptionsMax = 100_000;
 
-    public MailboxNotifications News { get; } = new();
+    public MailboxNotifications Notifications { get; } = new();
 
-    public Folders.KnownFolders KnownFolders { get; } = new(Homes);
+    public Folders.KnownFolders KnownFolders { get; } = new(Owners);
 
     public ActorsMetrics ActorsMetrics { get; } = NodeSetup.Of(Shards.System).Metrics;
 

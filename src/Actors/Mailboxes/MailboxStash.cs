@@ -10,7 +10,7 @@ internal readonly struct MailboxStash(IStash stash, ActorsMetrics metrics)
     /// Stashes a request until the mailbox is ready. A multi-mailbox delivery is cancelled instead, because it would
     /// block the other mailboxes.
     /// </summary>
-    public void PutAside(MailboxProtocol.IRequest request, IActorRef asker)
+    public void Defer(MailboxProtocol.IRequest request, IActorRef asker)
     {
         if (request is Deliver { IsShared: true } deliver)
         {

@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Mailboxes;
 /// The other nodes that have a folder of one mailbox open. The mailbox's entity sends them the MODSEQ of each change.
 /// Sessions on the entity's own node listen to <see cref="MailboxNotifications"/> instead.
 /// </summary>
-internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies parts, EntityRelay relay)
+internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies dependencies, EntityRelay relay)
 {
     /// <summary>How long a node receives notifications after it has subscribed.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
@@ -29,7 +29,7 @@ internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies 
     public void Subscribe(NodePeer node)
     {
         var isKnown = _nodes.Any(one => one.Node == node);
-        if (!isKnown && !parts.Subscriptions.TryAdd())
+        if (!isKnown && !dependencies.Subscriptions.TryAdd())
         {
             relay.Tell(node, new WatchEnded { Mailbox = mailbox.Value, IsFull = true });
             return;
@@ -37,13 +37,13 @@ internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies 
 
         if (IsEmpty)
         {
-            parts.News.Add(mailbox, Tell);
+            dependencies.Notifications.Add(mailbox, Notify);
         }
 
         _nodes = _nodes.RemoveAll(one => one.Node == node).Add((node, relay.Time.GetTimestamp()));
 
         // A renewal repeats the last notification, which may have been lost.
-        Tell(node, isKnown ? _last : NewSubscription);
+        Notify(node, isKnown ? _last : NewSubscription);
     }
 
     public void DropExpired() => Drop(since => relay.Time.GetElapsedTime(since) > Lifetime);
@@ -63,25 +63,25 @@ internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies 
     {
         var before = _nodes.Length;
         _nodes = _nodes.RemoveAll(one => isOver(one.Since));
-        parts.Subscriptions.Add(_nodes.Length - before);
+        dependencies.Subscriptions.Add(_nodes.Length - before);
         if (before > 0 && IsEmpty)
         {
-            parts.News.Remove(mailbox, Tell);
+            dependencies.Notifications.Remove(mailbox, Notify);
         }
     }
 
-    private void Tell(ModSeq modSeq)
+    private void Notify(ModSeq modSeq)
     {
         if (modSeq != MailboxNotifications.Committed)
         {
             _last = modSeq;
             foreach (var (node, _) in _nodes)
             {
-                Tell(node, modSeq);
+                Notify(node, modSeq);
             }
         }
     }
 
-    private void Tell(NodePeer node, ModSeq modSeq) =>
+    private void Notify(NodePeer node, ModSeq modSeq) =>
         relay.Tell(node, new MailboxHasChanged { Mailbox = mailbox.Value, Modseq = modSeq.Value });
 }

@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Mailboxes;
 internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
 {
     private readonly Lock _gate = new();
-    private readonly ClusterUpgrade _upgrade = new(() => relay.Homes.Nodes);
+    private readonly ClusterUpgrade _upgrade = new(() => relay.Owners.Nodes);
 
     /// <summary>There are as many slots as there were writes at one time.</summary>
     private readonly Stack<int> _freeSlots = [];
@@ -70,7 +70,7 @@ internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
     {
         lock (_gate)
         {
-            return new(relay.Homes.Self.Incarnation, _freeSlots.TryPop(out var slot) ? slot : _slots++, ++_sequence);
+            return new(relay.Owners.Self.Incarnation, _freeSlots.TryPop(out var slot) ? slot : _slots++, ++_sequence);
         }
     }
 

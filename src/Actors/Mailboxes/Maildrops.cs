@@ -23,7 +23,7 @@ public sealed partial class Maildrops
         if (region.Relay is { } relay)
         {
             _remote = new RemoteMaildrops(region, options, metrics);
-            region.Parts.Streams = new MaildropStreams(relay, options, metrics);
+            region.Dependencies.Streams = new MaildropStreams(relay, options, metrics);
         }
     }
 

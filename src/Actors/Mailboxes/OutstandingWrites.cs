@@ -78,7 +78,7 @@ internal sealed class OutstandingWrites
     }
 
     /// <summary>Sends true to the waiting actor as soon as none of these shards has a pending write.</summary>
-    public void TellWhenNone(IReadOnlySet<int> shards, IActorRef waiting)
+    public void NotifyWhenNone(IReadOnlySet<int> shards, IActorRef waiting)
     {
         lock (_gate)
         {

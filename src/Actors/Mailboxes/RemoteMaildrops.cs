@@ -62,7 +62,7 @@ internal sealed class RemoteMaildrops
         }
 
         // The relay extends the shared request's deadline during a hand-off, so this one must not end first.
-        var extension = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Patience : TimeSpan.Zero;
+        var extension = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Timeout : TimeSpan.Zero;
         return (await end.UntilAsync(deadline + extension)).Maildrop;
     }
 

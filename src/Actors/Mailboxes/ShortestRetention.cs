@@ -35,7 +35,7 @@ public sealed class ShortestRetention
         {
             var days = await _store.ShortestRetentionAsync(CancellationToken.None);
             Volatile.Write(ref _days, Math.Min(days ?? int.MaxValue, _options.PresetDays ?? int.MaxValue) is
-                < int.MaxValue and var least ? least : 0);
+                < int.MaxValue and var min ? min : 0);
         }
         catch (StoreUnavailableException failure)
         {

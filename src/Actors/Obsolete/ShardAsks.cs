@@ -49,7 +49,7 @@ public sealed class ShardAsks : ILinkListener
         where TAsk : struct, IShardAsk<TReply> => Homes.Find(ask.Shard) switch
         {
             { Kind: HomeKind.Here } => ask.AskHere(deadline),
-            { Kind: HomeKind.There } home => ask.AskThere(this, home.Peer, deadline),
+            { Kind: HomeKind.There } owner => ask.AskThere(this, owner.Peer, deadline),
             _ => ValueTask.FromException<TReply>(new AskFailedException(AskFailure.NotHere)),
         };
 
@@ -64,7 +64,7 @@ public sealed class ShardAsks : ILinkListener
         {
             var answer = Tell(to, request, lane) ? await question.UntilAsync(patience) : null;
             return answer is null or { NotHere: not null } ? throw new AskFailedException(AskFailure.NotHere)
-                : answer.Failure is { } failure ? throw new AskFailedException(EntityWire.WhyOf(failure))
+                : answer.Failure is { } failure ? throw new AskFailedException(EntityWire.ReasonOf(failure))
                 : answer;
         }
         finally

@@ -27,44 +27,44 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private static readonly TimeSpan RatePause = TimeSpan.FromSeconds(5);
 
     private readonly string _domain;
-    private readonly DomainDependencies _parts;
+    private readonly DomainDependencies _dependencies;
     private readonly DomainLimits _limits = new();
     private readonly DomainPace _pace;
     private readonly List<TenantRows> _tenants = [];
     private readonly CancellationTokenSource _leaving = new();
     private int _turn;
-    private int _heard;
+    private int _notificationsReceived;
     private bool _isReadingQueues;
     private bool _isPaused;
-    private bool _isNotingRest;
+    private bool _isRecordingBackoff;
     private bool _isIdling;
 
     // Whether the store has the domain in backoff. Nothing is sent while this is null (not read yet).
-    private bool? _isTroubleNoted;
-    private DateTimeOffset _goesOn;
-    private DateTimeOffset _restsUntil;
-    private bool _skipsRest;
+    private bool? _isFailureRecorded;
+    private DateTimeOffset _resumesAt;
+    private DateTimeOffset _backoffUntil;
+    private bool _skipsBackoff;
 
-    public DomainActor(string domain, DomainDependencies parts, DateTimeOffset restsUntil)
+    public DomainActor(string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil)
     {
-        (_domain, _parts, _restsUntil) = (domain, parts, restsUntil);
+        (_domain, _dependencies, _backoffUntil) = (domain, dependencies, backoffUntil);
         _pace = new DomainPace(_limits);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsBusy =>
-        _isReadingQueues || _isPaused || _isNotingRest
-        || _tenants.Exists(rows => !IsResting(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
+        _isReadingQueues || _isPaused || _isRecordingBackoff
+        || _tenants.Exists(rows => !IsInBackoff(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
 
-    public static Props Props(string domain, DomainDependencies parts, DateTimeOffset restsUntil) =>
-        Akka.Actor.Props.Create<DomainActor>(domain, parts, restsUntil);
+    public static Props Props(string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil) =>
+        Akka.Actor.Props.Create<DomainActor>(domain, dependencies, backoffUntil);
 
     protected override void PreStart()
     {
-        _parts.Courier.IsTroubledAsync(_domain).PipeTo(
-            Self, useConfigureAwait: true, success: isNoted => new OutboundProtocol.TroubleRead(isNoted),
-            failure: static _ => new OutboundProtocol.TroubleRead(IsNoted: true));
+        _dependencies.Dispatcher.HasRecordedFailureAsync(_domain).PipeTo(
+            Self, useConfigureAwait: true, success: isNoted => new OutboundProtocol.FailureRead(isNoted),
+            failure: static _ => new OutboundProtocol.FailureRead(IsRecorded: true));
         Refresh();
     }
 
@@ -82,17 +82,17 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         switch (message)
         {
             case OutboundProtocol.Arrived arrived:
-                _heard++;
+                _notificationsReceived++;
                 Rows(arrived.Queue)?.Arrived(arrived.Rows);
                 break;
             case OutboundProtocol.Retry retry:
-                _heard++;
-                (_restsUntil, _skipsRest) = (default, _isNotingRest);
+                _notificationsReceived++;
+                (_backoffUntil, _skipsBackoff) = (default, _isRecordingBackoff);
                 Rows(retry.Queue)?.RouteFailure = null;
                 Rows(retry.Queue)?.Arrived([]);
                 break;
             case OutboundProtocol.Withdrawn withdrawn:
-                Rows(withdrawn.Queue)?.Reload(_parts.Time.GetUtcNow());
+                Rows(withdrawn.Queue)?.Reload(_dependencies.Time.GetUtcNow());
                 break;
             case OutboundProtocol.Refresh:
                 Refresh();
@@ -107,8 +107,8 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             case OutboundProtocol.TransferEnded ended:
                 OnTransferEnded(ended);
                 break;
-            case OutboundProtocol.TroubleRead trouble:
-                _isTroubleNoted = trouble.IsNoted;
+            case OutboundProtocol.FailureRead failureRead:
+                _isFailureRecorded = failureRead.IsRecorded;
                 break;
             case OutboundProtocol.GoOn:
                 _isPaused = false;
@@ -121,8 +121,8 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 }
 
                 break;
-            case OutboundProtocol.Rested rested:
-                OnRested(rested);
+            case OutboundProtocol.BackoffStarted started:
+                OnRested(started);
                 break;
             default:
                 Unhandled(message);
@@ -133,8 +133,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     }
 
     /// <summary>Mail from source pools counts against the domain's limits, and a tenant's route has its own.</summary>
-    private DomainPace PaceOf(QueueKey queue) => !_parts.Courier.HasOwnRoute(queue) ? _pace
-        : _parts.Rates.HasPool(queue.Tenant) ? new DomainPace(_limits) : new DomainPace(_limits, countsAlone: true);
+    private DomainPace PaceOf(QueueKey queue) => !_dependencies.Dispatcher.HasOwnRoute(queue) ? _pace
+        : _dependencies.Rates.HasPool(queue.Tenant)
+        ? new DomainPace(_limits) : new DomainPace(_limits, countsAlone: true);
 
     private void Refresh()
     {
@@ -142,7 +143,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         foreach (var rows in _tenants.Where(static rows => rows.HasWaiting))
         {
             // The notification about a hold or removal on another node may have been lost.
-            rows.Reload(_parts.Time.GetUtcNow());
+            rows.Reload(_dependencies.Time.GetUtcNow());
         }
 
         if (!_isReadingQueues)
@@ -160,12 +161,12 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             return;
         }
 
-        var now = _parts.Time.GetUtcNow();
-        DateTimeOffset? next = now < _restsUntil ? _restsUntil : null;
+        var now = _dependencies.Time.GetUtcNow();
+        DateTimeOffset? next = now < _backoffUntil ? _backoffUntil : null;
         var isAnyDue = false;
         foreach (var (queue, first) in queues)
         {
-            var due = first < _restsUntil && !_parts.Courier.HasOwnRoute(queue) ? _restsUntil : first;
+            var due = first < _backoffUntil && !_dependencies.Dispatcher.HasOwnRoute(queue) ? _backoffUntil : first;
             if (due <= now)
             {
                 isAnyDue = true;
@@ -178,9 +179,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         }
 
         // This actor holds the per-minute count, so it must stay alive until the minute is over.
-        if (!isAnyDue && !IsBusy && !_tenants.Exists(rows => !IsResting(rows) && rows.Pace.IsCounting(now)))
+        if (!isAnyDue && !IsBusy && !_tenants.Exists(rows => !IsInBackoff(rows) && rows.Pace.IsCounting(now)))
         {
-            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _heard, next, _restsUntil));
+            Context.Parent.Tell(new OutboundProtocol.Finished(_domain, _notificationsReceived, next, _backoffUntil));
         }
     }
 
@@ -193,11 +194,11 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         {
             case SendEnd.Settled settled:
                 rows.Pace.Answered(settled.IsSlowedDown);
-                rows.RestsUntil = default;
-                if (_isTroubleNoted is true && rows.Pace == _pace)
+                rows.BackoffUntil = default;
+                if (_isFailureRecorded is true && rows.Pace == _pace)
                 {
-                    _isTroubleNoted = false;
-                    _parts.Courier.ClearTrouble(_domain);
+                    _isFailureRecorded = false;
+                    _dependencies.Dispatcher.ClearFailure(_domain);
                 }
 
                 break;
@@ -219,8 +220,8 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 break;
             case SendEnd.TooMany:
                 rows.Pace.Ended();
-                rows.RestsUntil = _parts.Time.GetUtcNow() + RatePause;
-                _parts.Rates.Delayed(SendingLimit.TenantRate, rows.TakeUnexplained(ended.Rows));
+                rows.BackoffUntil = _dependencies.Time.GetUtcNow() + RatePause;
+                _dependencies.Rates.Delayed(SendingLimit.TenantRate, rows.TakeUnexplained(ended.Rows));
                 break;
         }
     }
@@ -234,41 +235,42 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
         if (rows.Pace == _pace)
         {
-            Rest(unreachable);
+            StartBackoff(unreachable);
         }
         else
         {
-            rows.RouteFailure = (unreachable, _parts.Time.GetUtcNow() + _parts.Options.MinBackoff);
+            rows.RouteFailure = (unreachable, _dependencies.Time.GetUtcNow() + _dependencies.Options.MinBackoff);
         }
     }
 
-    private void Rest(SendEnd.Unreachable unreachable)
+    private void StartBackoff(SendEnd.Unreachable unreachable)
     {
-        _isNotingRest = true;
-        _parts.Courier.RestAsync(_domain, unreachable).PipeTo(
-            Self, useConfigureAwait: true, success: static until => new OutboundProtocol.Rested(until),
+        _isRecordingBackoff = true;
+        _dependencies.Dispatcher.StartBackoffAsync(_domain, unreachable).PipeTo(
+            Self, useConfigureAwait: true, success: static until => new OutboundProtocol.BackoffStarted(until),
             failure: failure =>
             {
-                _parts.Courier.ReadFailed(failure);
-                return new OutboundProtocol.Rested(_parts.Time.GetUtcNow() + _parts.Options.MinBackoff);
+                _dependencies.Dispatcher.ReadFailed(failure);
+                return new OutboundProtocol.BackoffStarted(
+                    _dependencies.Time.GetUtcNow() + _dependencies.Options.MinBackoff);
             });
     }
 
-    private void OnRested(OutboundProtocol.Rested rested)
+    private void OnRested(OutboundProtocol.BackoffStarted started)
     {
-        _restsUntil = _skipsRest ? default : rested.Until;
-        (_isNotingRest, _skipsRest, _isTroubleNoted) = (false, false, true);
+        _backoffUntil = _skipsBackoff ? default : started.Until;
+        (_isRecordingBackoff, _skipsBackoff, _isFailureRecorded) = (false, false, true);
         foreach (var rows in _tenants)
         {
             // Rows may have expired or been marked as late.
-            rows.Reload(_parts.Time.GetUtcNow());
+            rows.Reload(_dependencies.Time.GetUtcNow());
         }
 
         Refresh();
     }
 
-    private bool IsResting(TenantRows rows) =>
-        rows.Pace == _pace && (_isNotingRest || _parts.Time.GetUtcNow() < _restsUntil);
+    private bool IsInBackoff(TenantRows rows) =>
+        rows.Pace == _pace && (_isRecordingBackoff || _dependencies.Time.GetUtcNow() < _backoffUntil);
 
     /// <summary>Returns a tenant's rows, or null if too many tenants are active. A later refresh finds them.</summary>
     private TenantRows? Rows(QueueKey queue)
@@ -288,7 +290,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             return null;
         }
 
-        var added = new TenantRows(queue, _parts.Options.RowsMax, _parts.Time.GetUtcNow())
+        var added = new TenantRows(queue, _dependencies.Options.RowsMax, _dependencies.Time.GetUtcNow())
         {
             Pace = PaceOf(queue),
         };
@@ -298,22 +300,22 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private void Work()
     {
-        if (_isTroubleNoted is null || !_parts.IsHome(new ShardId(0, QueueKey.ShardOf(_domain))))
+        if (_isFailureRecorded is null || !_dependencies.IsOwner(new ShardId(0, QueueKey.ShardOf(_domain))))
         {
             return;
         }
 
-        if (_isPaused || !_parts.Rates.TryUpdate(_domain, _limits))
+        if (_isPaused || !_dependencies.Rates.TryUpdate(_domain, _limits))
         {
             GoOnAfter(_isPaused ? Pause : BudgetPause);
             return;
         }
 
-        var now = _parts.Time.GetUtcNow();
+        var now = _dependencies.Time.GetUtcNow();
         foreach (var rows in _tenants)
         {
-            if (rows is { HasWaiting: false, HasMore: true, IsReading: false } && rows.RestsUntil <= now
-                && !IsResting(rows))
+            if (rows is { HasWaiting: false, HasMore: true, IsReading: false } && rows.BackoffUntil <= now
+                && !IsInBackoff(rows))
             {
                 Read(rows);
             }
@@ -321,7 +323,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
         while (NextInTurn(now) is { } rows)
         {
-            var isProbe = _isTroubleNoted is true && rows.Pace == _pace;
+            var isProbe = _isFailureRecorded is true && rows.Pace == _pace;
             if (TryTakeSlot(rows, isProbe))
             {
                 Send(rows, isProbe);
@@ -329,42 +331,42 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             else
             {
                 // No slot is free for this tenant. Pause it and continue with the others.
-                rows.RestsUntil = now + (isProbe ? ProbePause : BudgetPause);
+                rows.BackoffUntil = now + (isProbe ? ProbePause : BudgetPause);
             }
         }
 
         foreach (var rows in _tenants)
         {
-            if (rows.RestsUntil > now && (rows.HasWaiting || rows.HasMore))
+            if (rows.BackoffUntil > now && (rows.HasWaiting || rows.HasMore))
             {
-                GoOnAfter(rows.RestsUntil - now);
+                GoOnAfter(rows.BackoffUntil - now);
             }
             else if (rows.HasWaiting && rows.Pace.Room(now) is { Ticks: > 0 } wait)
             {
                 // An administrator may raise the limit meanwhile.
                 GoOnAfter(wait < RatePause ? wait : RatePause);
-                _parts.Rates.Delayed(SendingLimit.DestinationRate, rows.TakeUnexplained([]));
+                _dependencies.Rates.Delayed(SendingLimit.DestinationRate, rows.TakeUnexplained([]));
             }
         }
 
-        if (now < _restsUntil)
+        if (now < _backoffUntil)
         {
-            GoOnAfter(_restsUntil - now);
+            GoOnAfter(_backoffUntil - now);
         }
 
         if (!IsBusy && !_isIdling)
         {
             _isIdling = true;
-            Timers.StartSingleTimer("idle", OutboundProtocol.IdleOver.Instance, _parts.Options.IdleTime);
+            Timers.StartSingleTimer("idle", OutboundProtocol.IdleOver.Instance, _dependencies.Options.IdleTime);
         }
     }
 
     private void GoOnAfter(TimeSpan wait)
     {
-        var at = _parts.Time.GetUtcNow() + wait;
-        if (!Timers.IsTimerActive("go on") || at < _goesOn)
+        var at = _dependencies.Time.GetUtcNow() + wait;
+        if (!Timers.IsTimerActive("go on") || at < _resumesAt)
         {
-            _goesOn = at;
+            _resumesAt = at;
             Timers.StartSingleTimer("go on", OutboundProtocol.GoOn.Instance, wait);
         }
     }
@@ -374,7 +376,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         for (var step = 1; step <= _tenants.Count; step++)
         {
             var rows = _tenants[(_turn + step) % _tenants.Count];
-            if (rows.HasWaiting && rows.RestsUntil <= now && !IsResting(rows) && rows.Pace.Room(now) is null)
+            if (rows.HasWaiting && rows.BackoffUntil <= now && !IsInBackoff(rows) && rows.Pace.Room(now) is null)
             {
                 return rows;
             }
@@ -388,37 +390,37 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private bool TryTakeSlot(TenantRows rows, bool isProbe)
     {
         var tenant = rows.Queue.Tenant;
-        if (rows.Pace is { HasAnswered: false, UnderWay: > 0 } && (isProbe || !_parts.Budget.HasPlenty(tenant)))
+        if (rows.Pace is { HasAnswered: false, UnderWay: > 0 } && (isProbe || !_dependencies.Budget.HasPlenty(tenant)))
         {
             return false;
         }
 
-        if (isProbe && !_parts.Probes.TryTake(tenant))
+        if (isProbe && !_dependencies.Probes.TryTake(tenant))
         {
             return false;
         }
 
-        var isTaken = _parts.Budget.TryTake(tenant);
-        if (isProbe && !isTaken)
+        var isAccepted = _dependencies.Budget.TryTake(tenant);
+        if (isProbe && !isAccepted)
         {
-            _parts.Probes.Return(tenant);
+            _dependencies.Probes.Return(tenant);
         }
 
-        return isTaken;
+        return isAccepted;
     }
 
     private void Send(TenantRows from, bool isProbe)
     {
         _turn = _tenants.IndexOf(from);
-        var rows = from.Take(_parts.Options.RecipientsPerTransfer);
-        var now = _parts.Time.GetUtcNow();
+        var rows = from.Take(_dependencies.Options.RecipientsPerTransfer);
+        var now = _dependencies.Time.GetUtcNow();
         from.Pace.Begun(now);
         var routeFailure = from.RouteFailure is { } last && now < last.Until ? last.Why : null;
         SendAsync(from.Queue, rows, routeFailure, isProbe, _leaving.Token).PipeTo(
             Self, useConfigureAwait: true, success: end => new OutboundProtocol.TransferEnded(from.Queue, rows, end),
             failure: failure =>
             {
-                _parts.Courier.SendFailed(failure, rows);
+                _dependencies.Dispatcher.SendFailed(failure, rows);
                 return new OutboundProtocol.TransferEnded(from.Queue, rows, SendEnd.Untouched.Instance);
             });
     }
@@ -431,26 +433,26 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         {
             if (rows[0].Remote!.HasFailed)
             {
-                return await _parts.Courier.ReportFailedAsync(queue, rows);
+                return await _dependencies.Dispatcher.ReportFailedAsync(queue, rows);
             }
 
             if (routeFailure is not null)
             {
-                return await _parts.Courier.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
+                return await _dependencies.Dispatcher.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);
             }
 
             // Mail that is stopped must not use up its tenant's rate.
-            var (allowed, end) = await _parts.Courier.AdmitAsync(rows);
-            return end ?? (await _parts.Rates.TryTakeAsync(rows[0].Remote!)
-                ? await _parts.Courier.SendAsync(queue, allowed, leaving) : SendEnd.TooMany.Instance);
+            var (allowed, end) = await _dependencies.Dispatcher.AdmitAsync(rows);
+            return end ?? (await _dependencies.Rates.TryTakeAsync(rows[0].Remote!)
+                ? await _dependencies.Dispatcher.SendAsync(queue, allowed, leaving) : SendEnd.TooMany.Instance);
         }
         finally
         {
             // Release the slots here, because the actor may be stopped before the transfer ends.
-            _parts.Budget.Return(queue.Tenant);
+            _dependencies.Budget.Return(queue.Tenant);
             if (isProbe)
             {
-                _parts.Probes.Return(queue.Tenant);
+                _dependencies.Probes.Return(queue.Tenant);
             }
         }
     }
@@ -459,12 +461,13 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     {
         var limit = rows.ReadLimit;
         rows.ReadBegins();
-        _parts.Store.ListDueAsync(rows.Queue, _parts.Time.GetUtcNow(), limit, CancellationToken.None).AsTask().PipeTo(
+        _dependencies.Store.ListDueAsync(rows.Queue, _dependencies.Time.GetUtcNow(), limit, CancellationToken.None)
+            .AsTask().PipeTo(
             Self, useConfigureAwait: true,
             success: found => new OutboundProtocol.RowsRead(rows.Queue, found, found.Length < limit),
             failure: failure =>
             {
-                _parts.Courier.ReadFailed(failure);
+                _dependencies.Dispatcher.ReadFailed(failure);
                 return new OutboundProtocol.RowsRead(rows.Queue, null, IsAll: false);
             });
     }
@@ -476,21 +479,21 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             Self, useConfigureAwait: true, success: queues => new OutboundProtocol.QueuesRead(queues),
             failure: failure =>
             {
-                _parts.Courier.ReadFailed(failure);
+                _dependencies.Dispatcher.ReadFailed(failure);
                 return new OutboundProtocol.QueuesRead(null);
             });
     }
 
     private async Task<ImmutableArray<QueueDue>> ReadQueuesAsync()
     {
-        await _parts.Rates.ReadAsync();
+        await _dependencies.Rates.ReadAsync();
         var first = new QueueKey(_domain, new TenantId(long.MinValue));
 
         // The list continues into other domains, and most domains have few tenants, so try a short page first.
-        var queues = await _parts.Store.ListQueuesAsync(first, TenantsFirstRead, CancellationToken.None);
+        var queues = await _dependencies.Store.ListQueuesAsync(first, TenantsFirstRead, CancellationToken.None);
         if (queues.Length == TenantsFirstRead && queues[^1].Queue.Domain == _domain)
         {
-            queues = await _parts.Store.ListQueuesAsync(first, TenantsMax, CancellationToken.None);
+            queues = await _dependencies.Store.ListQueuesAsync(first, TenantsMax, CancellationToken.None);
         }
 
         return [.. queues.TakeWhile(due => due.Queue.Domain == _domain)];

@@ -21,8 +21,8 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private static readonly TimeSpan FailedLookPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(30);
 
-    private readonly DomainDependencies _parts;
-    private readonly IShardHomes _homes;
+    private readonly DomainDependencies _dependencies;
+    private readonly IShardHomes _owners;
     private readonly Dictionary<string, Active> _active = [];
     private readonly Dictionary<IActorRef, string> _domains = [];
     private readonly Dictionary<string, Planned> _planned = [];
@@ -43,15 +43,15 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private DateTimeOffset _nextLook;
     private DateTimeOffset _wakes = DateTimeOffset.MaxValue;
 
-    public OutboundActor(DomainDependencies parts, IShardHomes homes)
+    public OutboundActor(DomainDependencies dependencies, IShardHomes owners)
     {
-        (_parts, _homes) = (parts, homes);
+        (_dependencies, _owners) = (dependencies, owners);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(DomainDependencies parts, IShardHomes homes) =>
-        Akka.Actor.Props.Create<OutboundActor>(parts, homes);
+    public static Props Props(DomainDependencies dependencies, IShardHomes owners) =>
+        Akka.Actor.Props.Create<OutboundActor>(dependencies, owners);
 
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(static _ => Directive.Stop);
@@ -59,8 +59,8 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         // Schedule the scan for mail that an earlier process left in the queue.
-        _nextLook = _parts.Time.GetUtcNow() + _parts.Options.FirstLookDelay;
-        if (_parts.Options.FirstLookDelay == TimeSpan.Zero)
+        _nextLook = _dependencies.Time.GetUtcNow() + _dependencies.Options.FirstLookDelay;
+        if (_dependencies.Options.FirstLookDelay == TimeSpan.Zero)
         {
             LookSoon();
         }
@@ -87,7 +87,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 }
 
                 break;
-            case OutboundProtocol.HomesArrived:
+            case OutboundProtocol.ShardsAcquired:
                 _leaving = [];
                 LookSoon();
                 break;
@@ -95,13 +95,13 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 _leaving = leaving.Shards;
                 StopForeign();
                 break;
-            case OutboundProtocol.HomesLeft:
+            case OutboundProtocol.ShardsReleased:
                 _leaving = [];
                 StopForeign();
                 break;
             case OutboundProtocol.Wake:
                 _wakes = DateTimeOffset.MaxValue;
-                if (_nextLook <= _parts.Time.GetUtcNow())
+                if (_nextLook <= _dependencies.Time.GetUtcNow())
                 {
                     LookSoon();
                 }
@@ -118,7 +118,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 {
                     // The domain's actor crashed. Its mail is still in the store, so restart it later.
                     _active.Remove(domain);
-                    Plan(domain, _parts.Time.GetUtcNow() + RestartPause, restsUntil: default);
+                    Plan(domain, _dependencies.Time.GetUtcNow() + RestartPause, backoffUntil: default);
                 }
 
                 break;
@@ -141,25 +141,25 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
 
         if (_active.TryGetValue(domain, out var active))
         {
-            _active[domain] = active with { Told = active.Told + 1 };
+            _active[domain] = active with { NotificationsSent = active.NotificationsSent + 1 };
             active.Actor.Tell(message);
         }
         else if (_planned.TryGetValue(domain, out var planned) && planned.IsProbe
-            && planned.At < _parts.Time.GetUtcNow())
+            && planned.At < _dependencies.Time.GetUtcNow())
         {
             // The domain's backoff has ended. New mail does not wait for the probes of other domains.
-            Plan(domain, _parts.Time.GetUtcNow(), planned.RestsUntil);
+            Plan(domain, _dependencies.Time.GetUtcNow(), planned.BackoffUntil);
         }
         else
         {
-            PlanQueue(queue, _parts.Time.GetUtcNow());
+            PlanQueue(queue, _dependencies.Time.GetUtcNow());
         }
     }
 
     private void OnFinished(OutboundProtocol.Finished finished)
     {
         if (!_active.TryGetValue(finished.Domain, out var active) || !active.Actor.Equals(Sender)
-            || active.Told != finished.Heard)
+            || active.NotificationsSent != finished.NotificationsReceived)
         {
             return;
         }
@@ -167,7 +167,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         Stop(finished.Domain);
         if (finished.Next is { } next)
         {
-            Plan(finished.Domain, next, finished.RestsUntil);
+            Plan(finished.Domain, next, finished.BackoffUntil);
         }
     }
 
@@ -176,15 +176,15 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         _isLooking = false;
         if (looked.Page is not { } page)
         {
-            _nextLook = _parts.Time.GetUtcNow() + FailedLookPause;
+            _nextLook = _dependencies.Time.GetUtcNow() + FailedLookPause;
             return;
         }
 
-        foreach (var trouble in page.Troubles)
+        foreach (var failure in page.Failures)
         {
-            if (_planned.GetValueOrDefault(trouble.Domain).RestsUntil == default)
+            if (_planned.GetValueOrDefault(failure.Domain).BackoffUntil == default)
             {
-                Plan(trouble.Domain, trouble.NextAttempt, restsUntil: trouble.NextAttempt);
+                Plan(failure.Domain, failure.NextAttempt, backoffUntil: failure.NextAttempt);
             }
         }
 
@@ -211,41 +211,42 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private void Look(QueueKey? from)
     {
         (_isLooking, _looksAgain) = (true, false);
-        _nextLook = _parts.Time.GetUtcNow() + _parts.Options.LookInterval;
+        _nextLook = _dependencies.Time.GetUtcNow() + _dependencies.Options.LookInterval;
         LookAsync(from).PipeTo(
             Self, useConfigureAwait: true, success: static page => new OutboundProtocol.Looked(page),
             failure: failure =>
             {
-                _parts.Courier.ReadFailed(failure);
+                _dependencies.Dispatcher.ReadFailed(failure);
                 return new OutboundProtocol.Looked(null);
             });
     }
 
     private async Task<LookPage> LookAsync(QueueKey? from)
     {
-        await _parts.Rates.ReadAsync();
-        List<DomainTrouble> troubles = [];
+        await _dependencies.Rates.ReadAsync();
+        List<DomainTrouble> failures = [];
         while (from is null)
         {
-            var page = await _parts.Store.ListTroublesAsync(
-                troubles.Count == 0 ? null : troubles[^1].Domain, LookPageMax, CancellationToken.None);
-            troubles.AddRange(page);
-            if (page.Length < LookPageMax || troubles.Count >= _parts.Options.DomainsKnownMax)
+            var page = await _dependencies.Store.ListTroublesAsync(
+                failures.Count == 0 ? null : failures[^1].Domain, LookPageMax, CancellationToken.None);
+            failures.AddRange(page);
+            if (page.Length < LookPageMax || failures.Count >= _dependencies.Options.DomainsKnownMax)
             {
                 break;
             }
         }
 
         // A later scan finds what is due later. Only if much is due soon is it cheaper to go from queue to queue.
-        if (from is null && _parts.Store is IUpcomingQueues store && await store.ListUpcomingAsync(
-            _parts.Time.GetUtcNow() + (_parts.Options.LookInterval * 2), LookPageMax, CancellationToken.None)
+        if (from is null && _dependencies.Store is IUpcomingQueues store && await store.ListUpcomingAsync(
+            _dependencies.Time.GetUtcNow() + (_dependencies.Options.LookInterval * 2), LookPageMax,
+            CancellationToken.None)
             is { Length: < LookPageMax } upcoming)
         {
-            return new([.. troubles], upcoming, null);
+            return new([.. failures], upcoming, null);
         }
 
-        var queues = await _parts.Store.ListQueuesAsync(from, LookPageMax, CancellationToken.None);
-        return new([.. troubles], queues, queues.Length < LookPageMax ? null : queues[^1].Queue);
+        var queues = await _dependencies.Store.ListQueuesAsync(from, LookPageMax, CancellationToken.None);
+        return new([.. failures], queues, queues.Length < LookPageMax ? null : queues[^1].Queue);
     }
 
     private void PlanQueue(QueueKey queue, DateTimeOffset due)
@@ -253,34 +254,35 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         var isPlanned = _planned.TryGetValue(queue.Domain, out var planned);
 
         // New mail does not end the backoff of an unreachable domain.
-        var at = due < planned.RestsUntil && !_parts.Courier.HasOwnRoute(queue) ? planned.RestsUntil : due;
+        var at = due < planned.BackoffUntil && !_dependencies.Dispatcher.HasOwnRoute(queue)
+            ? planned.BackoffUntil : due;
         if (!isPlanned || at < planned.At)
         {
-            Plan(queue.Domain, at, planned.RestsUntil);
+            Plan(queue.Domain, at, planned.BackoffUntil);
         }
     }
 
-    private void Plan(string domain, DateTimeOffset at, DateTimeOffset restsUntil)
+    private void Plan(string domain, DateTimeOffset at, DateTimeOffset backoffUntil)
     {
         if (_active.ContainsKey(domain) || !IsHome(domain)
-            || (_planned.Count >= _parts.Options.DomainsKnownMax && !_planned.ContainsKey(domain)))
+            || (_planned.Count >= _dependencies.Options.DomainsKnownMax && !_planned.ContainsKey(domain)))
         {
             return;
         }
 
-        var planned = _planned[domain] = new Planned(at, restsUntil);
+        var planned = _planned[domain] = new Planned(at, backoffUntil);
         (planned.IsProbe ? _rested : _due).Enqueue(domain, at.UtcTicks);
     }
 
     private void StartDue()
     {
-        var now = _parts.Time.GetUtcNow().UtcTicks;
+        var now = _dependencies.Time.GetUtcNow().UtcTicks;
         while (TryStartFirst(_due, now))
         {
         }
 
         // Cap the wait, so that a clock that was set back does not delay the probes.
-        var pause = _parts.Options.ProbePause.Ticks;
+        var pause = _dependencies.Options.ProbePause.Ticks;
         _nextProbe = Math.Min(_nextProbe, now + pause);
         while (_nextProbe <= now && TryStartFirst(_rested, now))
         {
@@ -291,7 +293,8 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     /// <summary>Starts the first due domain. Returns false if none is due or too many are active.</summary>
     private bool TryStartFirst(PriorityQueue<string, long> domains, long now)
     {
-        while (_active.Count < _parts.Options.DomainsMax && domains.TryPeek(out var domain, out var at) && at <= now)
+        while (_active.Count < _dependencies.Options.DomainsMax && domains.TryPeek(out var domain, out var at)
+            && at <= now)
         {
             domains.Dequeue();
             if (_planned.TryGetValue(domain, out var planned) && planned.At.UtcTicks == at)
@@ -299,7 +302,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 _planned.Remove(domain);
                 if (IsHome(domain))
                 {
-                    Start(domain, planned.RestsUntil);
+                    Start(domain, planned.BackoffUntil);
                     return true;
                 }
             }
@@ -317,7 +320,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         var first = Math.Min(
             _due.TryPeek(out _, out var due) ? due : long.MaxValue,
             _rested.TryPeek(out _, out var rested) ? Math.Max(rested, _nextProbe) : long.MaxValue);
-        if (_active.Count < _parts.Options.DomainsMax && first < next.UtcTicks)
+        if (_active.Count < _dependencies.Options.DomainsMax && first < next.UtcTicks)
         {
             next = new DateTimeOffset(first, TimeSpan.Zero);
         }
@@ -325,15 +328,15 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         if (next < _wakes)
         {
             _wakes = next;
-            var wait = next - _parts.Time.GetUtcNow();
+            var wait = next - _dependencies.Time.GetUtcNow();
             Timers.StartSingleTimer(
                 "wake", OutboundProtocol.Wake.Instance, wait > TimeSpan.Zero ? wait : TimeSpan.Zero);
         }
     }
 
-    private void Start(string domain, DateTimeOffset restsUntil)
+    private void Start(string domain, DateTimeOffset backoffUntil)
     {
-        var actor = Context.ActorOf(DomainActor.Props(domain, _parts, restsUntil));
+        var actor = Context.ActorOf(DomainActor.Props(domain, _dependencies, backoffUntil));
         Context.Watch(actor);
         _active.Add(domain, new Active(actor, 0));
         _domains.Add(actor, domain);
@@ -363,15 +366,15 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private bool IsHome(string domain)
     {
         var shard = QueueKey.ShardOf(domain);
-        return !_leaving.Contains(shard) && _homes.Find(new ShardId(0, shard)).Kind == HomeKind.Here;
+        return !_leaving.Contains(shard) && _owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here;
     }
 
-    /// <param name="Told">The number of notifications sent to the actor.</param>
-    private readonly record struct Active(IActorRef Actor, int Told);
+    /// <param name="NotificationsSent">The number of notifications sent to the actor.</param>
+    private readonly record struct Active(IActorRef Actor, int NotificationsSent);
 
-    private readonly record struct Planned(DateTimeOffset At, DateTimeOffset RestsUntil)
+    private readonly record struct Planned(DateTimeOffset At, DateTimeOffset BackoffUntil)
     {
         /// <summary>True if the domain is due only because its backoff ends.</summary>
-        public bool IsProbe => At == RestsUntil;
+        public bool IsProbe => At == BackoffUntil;
     }
 }

@@ -26,7 +26,7 @@ internal sealed class OutboundDispatcher(
     ForwardedSenders senders,
     SenderStatusCheck? standings,
     Action<ImmutableArray<SpoolRow>> committed,
-    IShardHomes homes,
+    IShardHomes owners,
     OutboundOptions options,
     TimeProvider time,
     OutboundMetrics metrics,
@@ -227,17 +227,17 @@ internal sealed class OutboundDispatcher(
 
     public bool HasOwnRoute(QueueKey queue) => transport.HasOwnRoute(queue);
 
-    public async Task<bool> IsTroubledAsync(string domain) =>
+    public async Task<bool> HasRecordedFailureAsync(string domain) =>
         await store.FindTroubleAsync(domain, CancellationToken.None) is not null;
 
     /// <summary>Clears a domain's backoff without waiting. If that fails, operators see an outdated failure.</summary>
-    public void ClearTrouble(string domain) =>
+    public void ClearFailure(string domain) =>
         new CommitUnit(1).Contribute(committer, null, new StoreOperation.ClearTrouble(domain));
 
     /// <summary>Puts an unreachable domain into backoff, sends delay notifications and bounces expired mail.</summary>
     /// <returns>When to try again.</returns>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async Task<DateTimeOffset> RestAsync(string domain, SendEnd.Unreachable unreachable)
+    public async Task<DateTimeOffset> StartBackoffAsync(string domain, SendEnd.Unreachable unreachable)
     {
         var now = time.GetUtcNow();
         var before = await store.FindTroubleAsync(domain, CancellationToken.None);
@@ -251,10 +251,10 @@ internal sealed class OutboundDispatcher(
         OutboundLog.Resting(log, domain, unreachable.Host, unreachable.Reply.ToString(), next);
         await CommitAsync(guard, [new StoreOperation.NoteTrouble(new DomainTrouble(
             domain, attempts, before?.Since ?? now, next, unreachable.Host, unreachable.Reply.ToString()))]);
-        await TellOfLateAsync(domain, now - options.Lifetime, SpoolMarks.None, unreachable, isOver: true);
+        await ReportLateAsync(domain, now - options.Lifetime, SpoolMarks.None, unreachable, isOver: true);
         if (options.DelayNotice > TimeSpan.Zero)
         {
-            await TellOfLateAsync(
+            await ReportLateAsync(
                 domain, now - options.DelayNotice, SpoolMarks.DelayTold | SpoolMarks.Failed, unreachable,
                 isOver: false);
         }
@@ -331,7 +331,7 @@ internal sealed class OutboundDispatcher(
             throttle ??= end.Fate == RecipientFate.Deferred && end.Reply.AsksForBackoff ? new(host, end.Reply) : null;
 
             // A server that offers DSN reports success itself (RFC 3461 §5.2.1).
-            if (end.Fate == RecipientFate.Taken && !passesReportsOn && copy.Wishes.WantsSuccess)
+            if (end.Fate == RecipientFate.Taken && !passesReportsOn && copy.DsnOptions.WantsSuccess)
             {
                 successReports.Add(copy);
             }
@@ -348,7 +348,7 @@ internal sealed class OutboundDispatcher(
 
         if (refused.Count + deferred.Count > 0)
         {
-            isWritten &= await PutOffAsync(refused, deferred, now);
+            isWritten &= await DeferCopiesAsync(refused, deferred, now);
         }
 
         return !isWritten ? SendEnd.Untouched.Instance
@@ -402,7 +402,8 @@ internal sealed class OutboundDispatcher(
         }
     }
 
-    private async Task<bool> PutOffAsync(List<ReportedCopy> refused, List<ReportedCopy> deferred, DateTimeOffset now)
+    private async Task<bool> DeferCopiesAsync(
+        List<ReportedCopy> refused, List<ReportedCopy> deferred, DateTimeOffset now)
     {
         var first = refused.Count > 0 ? refused[0] : deferred[0];
         if (GuardOf(first.Row.Remote!.Queue.Domain) is not { } guard)
@@ -484,7 +485,7 @@ internal sealed class OutboundDispatcher(
 
     /// <summary>Sends DSNs for old copies that were not attempted because their domain is in backoff.</summary>
     /// <param name="isOver">True to bounce the copies, false to send delay notifications.</param>
-    private async Task TellOfLateAsync(
+    private async Task ReportLateAsync(
         string domain, DateTimeOffset before, SpoolMarks without, SendEnd.Unreachable unreachable, bool isOver)
     {
         while (GuardOf(domain) is { } guard)
@@ -495,7 +496,7 @@ internal sealed class OutboundDispatcher(
                 var reply = isOver ? Overdue(unreachable.Reply) : unreachable.Reply;
                 List<ReportedCopy> copies = [.. rows.Select(row => new ReportedCopy(row, unreachable.Host, reply))];
                 var isWritten = rows.Key.HasFailed ? await failures.TryReportMarkedAsync(rows.Key.Body)
-                    : isOver ? await ExpireAsync(guard, copies) : await TellOfDelayAsync(guard, copies);
+                    : isOver ? await ExpireAsync(guard, copies) : await ReportDelayAsync(guard, copies);
                 if (!isWritten)
                 {
                     return;
@@ -522,7 +523,7 @@ internal sealed class OutboundDispatcher(
         return true;
     }
 
-    private async Task<bool> TellOfDelayAsync(ShardEpoch guard, List<ReportedCopy> copies)
+    private async Task<bool> ReportDelayAsync(ShardEpoch guard, List<ReportedCopy> copies)
     {
         var report = await reports.WriteAsync(ReportedAction.Delayed, copies);
         var marks = copies.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold));
@@ -539,8 +540,8 @@ internal sealed class OutboundDispatcher(
     private ShardEpoch? GuardOf(string domain)
     {
         var shard = new ShardId(0, QueueKey.ShardOf(domain));
-        var home = homes.Find(shard);
-        return home.Kind == HomeKind.Here ? new ShardEpoch(shard, home.Epoch) : null;
+        var owner = owners.Find(shard);
+        return owner.Kind == HomeKind.Here ? new ShardEpoch(shard, owner.Epoch) : null;
     }
 
     private Task<CommitOutcome> CommitAsync(ShardEpoch? guard, StoreOperation[] operations)

@@ -19,7 +19,7 @@ namespace MailCluster.Actors.Outbound;
 public sealed class OutboundMail
 {
     private readonly IActorRef? _actor;
-    private readonly OutboundTells _tells;
+    private readonly OutboundTells _notifications;
     private readonly OutboundDispatcher? _courier;
 
     /// <summary>Creates the service. If outbound delivery is enabled, it starts sending the queued mail.</summary>
@@ -50,12 +50,12 @@ public sealed class OutboundMail
     /// <summary>With <paramref name="standings"/>, mail of suspended and removed senders stays in the queue.</summary>
     internal OutboundMail(
         ActorSystem system, Func<IRemoteTransport> transport, IOutboundStore store, ICommitter committer,
-        SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes homes, OutboundTells tells,
+        SenderReports reports, ForwardedSenders senders, Spool spool, IShardHomes owners, OutboundTells notifications,
         OutboundOptions options, OutboundMetrics metrics, ILoggerFactory log, MailTrace? trace, SourceLimits? limits,
         SenderStatusCheck? standings, ForwardingBudgets? budgets = null, UnbouncedMail? unbounced = null,
         TrialRestore? trial = null)
     {
-        _tells = tells;
+        _notifications = notifications;
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
         metrics.Observe(() => budget.Count);
         if (!options.IsOn)
@@ -72,35 +72,34 @@ public sealed class OutboundMail
         var remote = transport();
         var pools = remote as PolicyTransport;
         _courier = new OutboundDispatcher(
-            remote, store, committer, reports, failures, senders, standings, spool.Committed, homes, options, time,
+            remote, store, committer, reports, failures, senders, standings, spool.Committed, owners, options, time,
             metrics, trace, logger)
         {
             Budgets = budgets,
             Trial = trial,
         };
-        var parts = new DomainDependencies(
+        var dependencies = new DomainDependencies(
             _courier, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
-            shard => homes.Find(shard).Kind == HomeKind.Here);
-        _actor = system.ActorOf(OutboundActor.Props(parts, homes), "outbound");
-        tells.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
-        tells.RetriedHere = queue =>
+            shard => owners.Find(shard).Kind == HomeKind.Here);
+        _actor = system.ActorOf(OutboundActor.Props(dependencies, owners), "outbound");
+        notifications.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
+        notifications.RetriedHere = queue =>
         {
             pools?.Retry(queue.Domain);
             _actor.Tell(new OutboundProtocol.Retry(queue));
         };
-        tells.WithdrawnHere = queue => _actor.Tell(new OutboundProtocol.Withdrawn(queue));
+        notifications.WithdrawnHere = queue => _actor.Tell(new OutboundProtocol.Withdrawn(queue));
     }
 
     /// <summary>Retries a domain now, even if it is in backoff.</summary>
-    public void Retry(QueueKey queue) => _tells.Retry(queue);
+    public void Retry(QueueKey queue) => _notifications.Retry(queue);
 
     /// <summary>
     /// Call this after rows were held or removed, so that the owning node does not send its cached copies.
     /// </summary>
-    public void Withdrawn(QueueKey queue) => _tells.Withdrawn(queue);
+    public void Withdrawn(QueueKey queue) => _notifications.Withdrawn(queue);
 
-    /// <summary>Signals that this node has become the owner of more domains.</summary>
-    internal void HomesArrived() => _actor?.Tell(OutboundProtocol.HomesArrived.Instance);
+    internal void ShardsAcquired() => _actor?.Tell(OutboundProtocol.ShardsAcquired.Instance);
 
     /// <summary>Prepares to hand these shards to other nodes.</summary>
     internal Task LeaveAsync(ImmutableHashSet<int> shards)
@@ -110,5 +109,5 @@ public sealed class OutboundMail
     }
 
     /// <summary>Signals that other nodes have taken over domains, so that sending to them stops.</summary>
-    internal void HomesLeft() => _actor?.Tell(OutboundProtocol.HomesLeft.Instance);
+    internal void ShardsReleased() => _actor?.Tell(OutboundProtocol.ShardsReleased.Instance);
 }

@@ -17,19 +17,18 @@ internal static class OutboundProtocol
     /// <summary>An operator has held or removed rows of the queue.</summary>
     public sealed record Withdrawn(QueueKey Queue);
 
-    /// <summary>This node has become the owner of more domains.</summary>
-    public sealed record HomesArrived
+    public sealed record ShardsAcquired
     {
-        public static readonly HomesArrived Instance = new();
+        public static readonly ShardsAcquired Instance = new();
     }
 
     /// <summary>These shards are being handed to other nodes, so no new transfer may start for them.</summary>
     public sealed record Leaving(ImmutableHashSet<int> Shards);
 
     /// <summary>Other nodes have taken over some domains.</summary>
-    public sealed record HomesLeft
+    public sealed record ShardsReleased
     {
-        public static readonly HomesLeft Instance = new();
+        public static readonly ShardsReleased Instance = new();
     }
 
     /// <summary>The timer for the next due domain or scan has fired.</summary>
@@ -42,12 +41,13 @@ internal static class OutboundProtocol
     public sealed record Looked(LookPage? Page);
 
     /// <summary>Is sent by a domain's actor that has no more work.</summary>
-    /// <param name="Heard">
+    /// <param name="NotificationsReceived">
     /// The number of notifications that the actor has received. If more were sent, it is not stopped.
     /// </param>
     /// <param name="Next">When the next row is due, or null if nothing is queued.</param>
-    /// <param name="RestsUntil">The end of the domain's backoff. It does not apply to tenants' own routes.</param>
-    public sealed record Finished(string Domain, int Heard, DateTimeOffset? Next, DateTimeOffset RestsUntil);
+    /// <param name="BackoffUntil">The end of the domain's backoff. It does not apply to tenants' own routes.</param>
+    public sealed record Finished(
+        string Domain, int NotificationsReceived, DateTimeOffset? Next, DateTimeOffset BackoffUntil);
 
     /// <summary>The due rows of a queue. They are null if the read failed.</summary>
     /// <param name="IsAll">True if no other rows are due.</param>
@@ -59,10 +59,10 @@ internal static class OutboundProtocol
     public sealed record TransferEnded(QueueKey Queue, ImmutableArray<SpoolRow> Rows, SendEnd End);
 
     /// <summary>The domain's backoff has been recorded.</summary>
-    public sealed record Rested(DateTimeOffset Until);
+    public sealed record BackoffStarted(DateTimeOffset Until);
 
     /// <summary>Tells whether the store has a failure recorded for the domain.</summary>
-    public sealed record TroubleRead(bool IsNoted);
+    public sealed record FailureRead(bool IsRecorded);
 
     /// <summary>A pause has ended, or there may be room for another transfer.</summary>
     public sealed record GoOn
@@ -83,10 +83,10 @@ internal static class OutboundProtocol
 }
 
 /// <summary>One page of a scan of the outbound queues.</summary>
-/// <param name="Troubles">All domains in backoff. Only the first page lists them.</param>
+/// <param name="Failures">All domains in backoff. Only the first page lists them.</param>
 /// <param name="Next">Where the next page starts, or null if this is the last page.</param>
 internal sealed record LookPage(
-    ImmutableArray<DomainTrouble> Troubles, ImmutableArray<QueueDue> Queues, QueueKey? Next);
+    ImmutableArray<DomainTrouble> Failures, ImmutableArray<QueueDue> Queues, QueueKey? Next);
 
 /// <summary>The result of an attempt to send one message.</summary>
 internal abstract record SendEnd

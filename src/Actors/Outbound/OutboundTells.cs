@@ -36,8 +36,8 @@ public sealed partial class OutboundTells
         if (relay is not null)
         {
             relay.Handle<OutboundArrived>((_, arrived) => OnArrived(arrived));
-            relay.Homes.Changed += TellAgain;
-            relay.LinkUp += _ => TellAgain();
+            relay.Owners.Changed += NotifyAgain;
+            relay.LinkUp += _ => NotifyAgain();
         }
     }
 
@@ -55,22 +55,22 @@ public sealed partial class OutboundTells
     {
         if (rows is [{ Remote: { } only, IsParked: false }])
         {
-            Tell(only.Queue, rows);
+            Notify(only.Queue, rows);
             return;
         }
 
         foreach (var queue in rows.Where(static row => row is { Remote: not null, IsParked: false })
             .GroupBy(static row => row.Remote!.Queue))
         {
-            Tell(queue.Key, [.. queue]);
+            Notify(queue.Key, [.. queue]);
         }
     }
 
     /// <summary>Asks the owning node to retry the queue now, even if its domain is in backoff.</summary>
     internal void Retry(QueueKey queue)
     {
-        var home = _relay?.Homes.Find(new ShardId(0, queue.Shard));
-        if (home is { Kind: HomeKind.There })
+        var owner = _relay?.Owners.Find(new ShardId(0, queue.Shard));
+        if (owner is { Kind: HomeKind.There })
         {
             Send(queue, new() { IsRetry = true });
         }
@@ -85,7 +85,7 @@ public sealed partial class OutboundTells
     /// </summary>
     internal void Withdrawn(QueueKey queue)
     {
-        if (_relay?.Homes.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There })
+        if (_relay?.Owners.Find(new ShardId(0, queue.Shard)) is { Kind: HomeKind.There })
         {
             Send(queue, new() { IsWithdrawn = true });
         }
@@ -95,16 +95,16 @@ public sealed partial class OutboundTells
         }
     }
 
-    private void Tell(QueueKey queue, ImmutableArray<SpoolRow> rows)
+    private void Notify(QueueKey queue, ImmutableArray<SpoolRow> rows)
     {
-        var home = _relay?.Homes.Find(new ShardId(0, queue.Shard));
-        if (home is null or { Kind: HomeKind.Here })
+        var owner = _relay?.Owners.Find(new ShardId(0, queue.Shard));
+        if (owner is null or { Kind: HomeKind.Here })
         {
             Here?.Invoke(queue, rows);
             return;
         }
 
-        if (home.Value.Kind == HomeKind.There && Send(queue, new()))
+        if (owner.Value.Kind == HomeKind.There && Send(queue, new()))
         {
             return;
         }
@@ -130,7 +130,7 @@ public sealed partial class OutboundTells
         var queue = new QueueKey(arrived.Domain, new TenantId(arrived.Tenant));
 
         // If the domain has just moved, its new owner finds the mail in its own scan.
-        if (_relay!.Homes.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
+        if (_relay!.Owners.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
         {
             if (arrived.IsWithdrawn)
             {
@@ -147,7 +147,7 @@ public sealed partial class OutboundTells
         }
     }
 
-    private void TellAgain()
+    private void NotifyAgain()
     {
         List<QueueKey> again;
         lock (_gate)
@@ -159,7 +159,7 @@ public sealed partial class OutboundTells
 
         foreach (var queue in again)
         {
-            Tell(queue, []);
+            Notify(queue, []);
         }
     }
 }

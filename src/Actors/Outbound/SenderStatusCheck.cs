@@ -25,7 +25,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
 
     /// <returns>The rows that may be sent, or the end of the attempt if nothing is to be sent now.</returns>
     public async ValueTask<(ImmutableArray<SpoolRow> Allowed, SendEnd? End)> DeferBlockedAsync(
-        ImmutableArray<SpoolRow> rows, OutboundDispatcher courier)
+        ImmutableArray<SpoolRow> rows, OutboundDispatcher dispatcher)
     {
         var checks = new List<(SpoolRow Row, RemoteReply? Obstacle)>(rows.Length);
         foreach (var row in rows)
@@ -36,7 +36,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         foreach (var blocked in checks.Where(static check => check.Obstacle is not null)
             .GroupBy(static check => check.Obstacle!, static check => check.Row))
         {
-            if (await courier.DeferAsync([.. blocked], "", blocked.Key) is SendEnd.Untouched notWritten)
+            if (await dispatcher.DeferAsync([.. blocked], "", blocked.Key) is SendEnd.Untouched notWritten)
             {
                 return ([], notWritten);
             }

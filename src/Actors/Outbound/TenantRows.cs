@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Outbound;
 /// The in-memory rows of one outbound queue, and whether the store has more. It belongs to one actor and is not
 /// thread-safe.
 /// </summary>
-internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset created)
+internal sealed class TenantRows(QueueKey queue, int max, DateTimeOffset created)
 {
     private readonly Queue<SpoolRow> _waiting = new();
 
@@ -42,19 +42,19 @@ internal sealed class TenantRows(QueueKey queue, int most, DateTimeOffset create
     public bool IsReading { get; private set; }
 
     /// <summary>Nothing is sent from this queue before this time, because the tenant has reached a limit.</summary>
-    public DateTimeOffset RestsUntil { get; set; }
+    public DateTimeOffset BackoffUntil { get; set; }
 
     /// <summary>True if no rows are waiting here or in transfer.</summary>
     public bool IsIdle => _known.Count == 0;
 
     /// <summary>The number of rows to read. It allows for the known rows, which the read returns too.</summary>
-    public int ReadLimit => most + _known.Count;
+    public int ReadLimit => max + _known.Count;
 
     /// <summary>Adds rows that have just been committed.</summary>
     /// <param name="rows">The new rows. If empty, they must be read from the store.</param>
     public void Arrived(ImmutableArray<SpoolRow> rows)
     {
-        if (IsReading || HasMore || rows.IsEmpty || _waiting.Count + rows.Length > most || rows.Any(MayBeOutdated))
+        if (IsReading || HasMore || rows.IsEmpty || _waiting.Count + rows.Length > max || rows.Any(MayBeOutdated))
         {
             HasMore = true;
             _isStale = IsReading;

@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Outbound;
 /// Limits the number of messages that a node sends concurrently, both in total and per tenant, so that no tenant can
 /// starve the others.
 /// </summary>
-internal sealed class TransferBudget(int most, int mostPerTenant)
+internal sealed class TransferBudget(int max, int maxPerTenant)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<TenantId, int> _byTenant = [];
@@ -20,7 +20,7 @@ internal sealed class TransferBudget(int most, int mostPerTenant)
     {
         lock (_gate)
         {
-            return Count < most / 2 && _byTenant.GetValueOrDefault(tenant) < mostPerTenant / 2;
+            return Count < max / 2 && _byTenant.GetValueOrDefault(tenant) < maxPerTenant / 2;
         }
     }
 
@@ -30,7 +30,7 @@ internal sealed class TransferBudget(int most, int mostPerTenant)
         lock (_gate)
         {
             var own = _byTenant.GetValueOrDefault(tenant);
-            if (Count >= most || own >= mostPerTenant)
+            if (Count >= max || own >= maxPerTenant)
             {
                 return false;
             }

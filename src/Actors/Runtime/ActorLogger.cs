@@ -13,13 +13,13 @@ public sealed partial class ActorLogger : MinimalLogger
 
     protected override void Log(object message)
     {
-        if (message is LogEvent said && LevelOf(said) is var level && _log.IsEnabled(level))
+        if (message is LogEvent logEvent && LevelOf(logEvent) is var level && _log.IsEnabled(level))
         {
-            Write(_log, level, said.LogSource, said.Message, said.Cause);
+            Write(_log, level, logEvent.LogSource, logEvent.Message, logEvent.Cause);
         }
     }
 
-    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent said) => said.LogLevel() switch
+    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent logEvent) => logEvent.LogLevel() switch
     {
         Akka.Event.LogLevel.ErrorLevel => Microsoft.Extensions.Logging.LogLevel.Error,
         Akka.Event.LogLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,

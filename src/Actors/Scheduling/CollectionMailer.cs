@@ -19,7 +19,7 @@ namespace MailCluster.Actors.Scheduling;
 /// user's other mail. <see cref="CollectionMail.Flags"/> holds the <see cref="MessageTraits"/>.
 /// </summary>
 internal sealed class CollectionMailer(
-    CalendarUsers users, RecipientRoutes routes, IBodyStore bodies, Spool spool, ElsewhereRows elsewhere,
+    CalendarUsers users, RecipientRoutes routes, IBodyStore bodies, Spool spool, ElsewhereRows remoteRows,
     MailTrace trace, SchedulingMetrics metrics, TimeProvider time) : ICollectionMailer
 {
     public async ValueTask<PreparedMail> PrepareAsync(
@@ -31,13 +31,13 @@ internal sealed class CollectionMailer(
         {
             if (await AcceptAsync(each, user) is { } message)
             {
-                messages.Add((message, elsewhere.Of(message, time.GetUtcNow())));
+                messages.Add((message, remoteRows.Of(message, time.GetUtcNow())));
             }
         }
 
         var remoteCount = messages.Sum(static each => each.Remote.Length);
         var own = messages.Sum(static each => each.Remote.Count(ElsewhereRows.IsOwn));
-        var counts = own == 0 ? [] : await elsewhere.CountAsync(user.Account, user.Tenant, own);
+        var counts = own == 0 ? [] : await remoteRows.CountAsync(user.Account, user.Tenant, own);
         var isHeld = isOverLimit && !counts.IsEmpty;
         var (operations, rows) = (new List<StoreOperation>(isHeld ? [] : counts), new List<SpoolRow>());
         foreach (var (message, remote) in messages)
@@ -45,7 +45,7 @@ internal sealed class CollectionMailer(
             operations.Add(message.Content());
             rows.AddRange(spool.Rows(message, message.Mailboxes()));
             rows.AddRange(isHeld && remote.Any(ElsewhereRows.IsOwn)
-                ? await elsewhere.HoldAsync(message, remote, counts) : remote);
+                ? await remoteRows.HoldAsync(message, remote, counts) : remote);
         }
 
         return new([.. operations, .. rows.Select(static row => new StoreOperation.InsertSpool(row))], () =>

@@ -30,7 +30,7 @@ internal sealed partial class SpooledInvitations(
 
     /// <summary>Delivers a row without running Sieve scripts.</summary>
     public async ValueTask<RowEnd> DeliverAsync(
-        SpoolRow row, (MailboxCommand.Deliver Message, StoreOperation[] More) copy, ShardEpoch guard, TimeSpan patience)
+        SpoolRow row, (MailboxCommand.Deliver Message, StoreOperation[] More) copy, ShardEpoch guard, TimeSpan timeout)
     {
         InvitationOutcome? outcome;
         try
@@ -59,9 +59,9 @@ internal sealed partial class SpooledInvitations(
         delivery.Begin();
         var isLate = false;
         using var deadline = time.CreateTimer(
-            _ => isLate = delivery.TryGiveUp(), null, patience, Timeout.InfiniteTimeSpan);
+            _ => isLate = delivery.TryGiveUp(), null, timeout, Timeout.InfiniteTimeSpan);
         var committed = await delivery.Unit.Completion;
-        return Report(new(committed, delivery.IsElsewhere, isLate), outcome);
+        return Report(new(committed, delivery.HasMoved, isLate), outcome);
     }
 
     /// <summary>Updates the calendar if the message may do so. Returns null if it has no calendar part.</summary>

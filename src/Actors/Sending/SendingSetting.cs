@@ -119,7 +119,7 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
     public static string TextOf(int limit) => limit == 0 ? None : limit.ToString(CultureInfo.InvariantCulture);
 
     public static bool Exceeds(string limit, string ceiling) =>
-        NumberOf(ceiling) is > 0 and var most && (NumberOf(limit) == 0 || NumberOf(limit) > most);
+        NumberOf(ceiling) is > 0 and var max && (NumberOf(limit) == 0 || NumberOf(limit) > max);
 
     /// <summary>
     /// Returns the value of the most specific level that has one. A tenant's limit counts only while it does not

@@ -26,7 +26,7 @@ internal readonly record struct EntityAddress(string Id, ShardId Shard)
     public static EntityAddress Of(MailboxId mailbox) =>
         new(mailbox.Value.ToString(CultureInfo.InvariantCulture), ShardId.Of(mailbox));
 
-    public static EntityAddress Of(HomeKey source) => new(source.ToEntityId(), source.Shard);
+    public static EntityAddress Of(LimitKey source) => new(source.ToEntityId(), source.Shard);
 
     public static EntityAddress Of(ShardId shard) =>
         new(ShardPrefix + ShardGroup.Of(shard).Number.ToString(CultureInfo.InvariantCulture), shard);
@@ -42,7 +42,7 @@ internal readonly record struct EntityAddress(string Id, ShardId Shard)
     public static ShardGroup GroupOf(string id) => KindOf(id) switch
     {
         EntityKind.Mailbox => ShardGroup.Of(ShardId.Of(MailboxOf(id))),
-        EntityKind.Source => ShardGroup.Of(HomeKey.OfEntityId(id).Shard),
+        EntityKind.Source => ShardGroup.Of(LimitKey.OfEntityId(id).Shard),
         _ => new(int.Parse(id.AsSpan(ShardPrefix.Length), CultureInfo.InvariantCulture)),
     };
 
@@ -51,7 +51,7 @@ internal readonly record struct EntityAddress(string Id, ShardId Shard)
     {
         EntityKind.Mailbox => long.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var mailbox)
             && this == Of(new MailboxId(mailbox)),
-        EntityKind.Source => HomeKey.FindByEntityId(Id) is { } source && this == Of(source),
+        EntityKind.Source => LimitKey.FindByEntityId(Id) is { } source && this == Of(source),
         _ => this == Of(Shard),
     };
 

@@ -165,7 +165,7 @@ internal sealed class DeliveryFilters(
         [
             .. (isAscii ? reject.Reason : "").Split('\n', StringSplitOptions.TrimEntries)
                 .SelectMany(static line => line.Chunk(ReplyLineLength)).Take(ReplyLinesMax)
-                .Select(static line => ForeignText.OneAsciiLine(new string(line))),
+                .Select(static line => UntrustedText.OneAsciiLine(new string(line))),
         ];
         return !isAscii && !reject.IsExtended ? null
             : new(550, "5.7.1", lines.Length > 0 ? lines : [OutgoingActions.DefaultRejection]);

@@ -41,7 +41,7 @@ internal sealed class FilterReport
         if (text is not null)
         {
             // The trace truncates a long reason, so failures come first.
-            text = text.AsSpan().ContainsAnyExceptInRange(' ', '~') ? ForeignText.OneLine(text) : text;
+            text = text.AsSpan().ContainsAnyExceptInRange(' ', '~') ? UntrustedText.OneLine(text) : text;
             _text = _text.Length == 0 ? text : effect == SieveEffect.Failed ? $"{text}; {_text}" : $"{_text}; {text}";
         }
     }

@@ -14,7 +14,7 @@ internal static class GeneratedMail
     {
         var header = WrittenMessage.HeaderOf(plan.Message.Beginning.Span);
         var answered = WrittenMessage.SubjectOf(header);
-        var subject = action.Subject is { Length: > 0 } given ? ForeignText.OneLine(given)
+        var subject = action.Subject is { Length: > 0 } given ? UntrustedText.OneLine(given)
             : answered.Length > 0 ? $"Auto: {answered}" : "Automated reply";
         var content = (action.IsMime ? Entity(action.Reason) : null) ?? Text(action.Reason);
         return WrittenMessage.Write(from, plan.Message.Sender, subject, content, header, body, plan.Now);
@@ -26,9 +26,9 @@ internal static class GeneratedMail
         var header = WrittenMessage.HeaderOf(plan.Message.Beginning.Span);
         var subject = WrittenMessage.SubjectOf(header);
         var text = action.Target.Body ?? $"A message has arrived for {plan.Mailbox.Address}.\n\n"
-            + $"From: {ForeignText.OneLine(header[HeaderId.From] ?? "")}\nSubject: {subject}\n";
+            + $"From: {UntrustedText.OneLine(header[HeaderId.From] ?? "")}\nSubject: {subject}\n";
         return WrittenMessage.Write(
-            from, recipient, ForeignText.OneLine(action.Message ?? action.Target.Subject ?? subject), Text(text), [],
+            from, recipient, UntrustedText.OneLine(action.Message ?? action.Target.Subject ?? subject), Text(text), [],
             body, plan.Now,
             message =>
             {

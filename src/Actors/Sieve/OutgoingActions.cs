@@ -100,7 +100,7 @@ internal sealed class OutgoingActions(
             return;
         }
 
-        var reason = ForeignText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
+        var reason = UntrustedText.OneLine(action.Reason.ReplaceLineEndings(" ")).Trim();
         var reply =
             new RemoteReply(0, "5.7.1", reason.Length == 0 ? DefaultRejection : $"{DefaultRejection}: {reason}");
         if (!Add(plan, await reports.DraftAsync(ReportedAction.Failed, [new(plan.Row, "", reply)]), plan.BounceRows)

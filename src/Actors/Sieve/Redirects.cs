@@ -170,7 +170,7 @@ internal sealed class Redirects(
         string? aliasTarget)
     {
         var envelope = plan.Row.Envelope;
-        var wishes = envelope.Wishes;
+        var dsnOptions = envelope.Wishes;
 
         // The delivery to the user has been reported, and a bounce names the user, not the target (RFC 3464 §4.2).
         envelope = envelope with
@@ -178,10 +178,10 @@ internal sealed class Redirects(
             Recipient = recipient,
             Origin = origin,
             AliasTarget = aliasTarget,
-            Wishes = wishes with
+            Wishes = dsnOptions with
             {
-                Notify = wishes.Notify == NotifyOn.Success ? NotifyOn.Never : wishes.Notify & ~NotifyOn.Success,
-                OriginalRecipient = wishes.OriginalRecipient ?? $"rfc822;{envelope.Recipient}",
+                Notify = dsnOptions.Notify == NotifyOn.Success ? NotifyOn.Never : dsnOptions.Notify & ~NotifyOn.Success,
+                OriginalRecipient = dsnOptions.OriginalRecipient ?? $"rfc822;{envelope.Recipient}",
             },
         };
         return new(

@@ -10,11 +10,11 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Sieve;
 
 /// <summary>How the delivery of one spool row ended.</summary>
-/// <param name="IsElsewhere">True if this node no longer owns the mailbox.</param>
-internal sealed record RowEnd(CommitOutcome Outcome, bool IsElsewhere = false, bool IsLate = false)
+/// <param name="HasMoved">True if this node no longer owns the mailbox.</param>
+internal sealed record RowEnd(CommitOutcome Outcome, bool HasMoved = false, bool IsLate = false)
 {
     /// <summary>True if another message for the same mailbox may still succeed.</summary>
-    public bool IsAboutMessage => Outcome == CommitOutcome.Refused && !IsElsewhere && !IsLate;
+    public bool IsAboutMessage => Outcome == CommitOutcome.Refused && !HasMoved && !IsLate;
 
     /// <summary>What the scripts did for each of <see cref="SpoolRow.ForEachRecipient"/>. Null if none ran.</summary>
     public IReadOnlyList<FilterReport>? Reports { get; init; }
@@ -42,9 +42,9 @@ internal sealed class SpooledFilters(
     public ValueTask<FilteredMailbox?> FindAsync(MailboxId mailbox) => runner.FindAsync(mailbox);
 
     /// <summary>The caller delivers one row of a mailbox at a time, so each run sees the marks of the last.</summary>
-    /// <param name="patience">How long the mailbox may take to join the commit.</param>
+    /// <param name="timeout">How long the mailbox may take to join the commit.</param>
     public async ValueTask<RowEnd> DeliverAsync(
-        FilteredMailbox mailbox, SpoolRow row, MailboxCommand.Deliver command, ShardEpoch guard, TimeSpan patience)
+        FilteredMailbox mailbox, SpoolRow row, MailboxCommand.Deliver command, ShardEpoch guard, TimeSpan timeout)
     {
         FilterPlan? plan = null;
         var end = new RowEnd(CommitOutcome.StoreFailed);
@@ -59,7 +59,7 @@ internal sealed class SpooledFilters(
             while (!await TryPlanAsync(plan, scripts--));
 
             var invitation = invitations is null ? null : await invitations.ApplyAsync(row, plan.Copies);
-            end = await CommitAsync(plan, guard, patience);
+            end = await CommitAsync(plan, guard, timeout);
             return invitations?.Report(end, invitation) ?? end;
         }
         catch (StoreUnavailableException)
@@ -103,9 +103,9 @@ internal sealed class SpooledFilters(
         return true;
     }
 
-    private async ValueTask<RowEnd> CommitAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
+    private async ValueTask<RowEnd> CommitAsync(FilterPlan plan, ShardEpoch guard, TimeSpan timeout)
     {
-        var end = await WriteAsync(plan, guard, patience);
+        var end = await WriteAsync(plan, guard, timeout);
         if (end.Outcome == CommitOutcome.Committed)
         {
             plan.Reports.ForEach(metrics.Count);
@@ -114,7 +114,7 @@ internal sealed class SpooledFilters(
         return end with { Reports = plan.Reports, Added = [.. plan.Rows, .. plan.BounceRows] };
     }
 
-    private async ValueTask<RowEnd> WriteAsync(FilterPlan plan, ShardEpoch guard, TimeSpan patience)
+    private async ValueTask<RowEnd> WriteAsync(FilterPlan plan, ShardEpoch guard, TimeSpan timeout)
     {
         var (mailbox, take) = (plan.Mailbox.Id, new StoreOperation.TakeSpooled(plan.Row.Id));
         StoreOperation[] more =
@@ -141,8 +141,8 @@ internal sealed class SpooledFilters(
         delivery.Begin();
         var isLate = false;
         using var deadline = time.CreateTimer(
-            _ => isLate = delivery.TryGiveUp(), null, patience, Timeout.InfiniteTimeSpan);
+            _ => isLate = delivery.TryGiveUp(), null, timeout, Timeout.InfiniteTimeSpan);
         var outcome = await delivery.Unit.Completion;
-        return new(outcome, delivery.IsElsewhere, isLate);
+        return new(outcome, delivery.HasMoved, isLate);
     }
 }

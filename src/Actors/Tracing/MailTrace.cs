@@ -191,7 +191,7 @@ public sealed class MailTrace : IAsyncDisposable
         }
         catch (StoreUnavailableException failure)
         {
-            GiveBack(batch.Traffic);
+            RestoreTraffic(batch.Traffic);
             if (!_isFailing)
             {
                 _isFailing = true;
@@ -257,7 +257,7 @@ public sealed class MailTrace : IAsyncDisposable
         return new(blocks.ToImmutable(), traffic, closed.Length, grown, grownTo, events);
     }
 
-    private void GiveBack(Dictionary<long, MailTraffic> traffic)
+    private void RestoreTraffic(Dictionary<long, MailTraffic> traffic)
     {
         lock (_gate)
         {

@@ -187,8 +187,8 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     private static long BeforeId(DateTimeOffset? until, TracePlace? before)
     {
         var id = until is { } end ? TracePacking.IdOf(end) : long.MaxValue;
-        return before is { } place && place.Time < DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-            ? Math.Min(id, TracePacking.IdOf(DateTimeOffset.FromUnixTimeMilliseconds(place.Time + 1)))
+        return before is { } position && position.Time < DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            ? Math.Min(id, TracePacking.IdOf(DateTimeOffset.FromUnixTimeMilliseconds(position.Time + 1)))
             : id;
     }
 
@@ -260,10 +260,10 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
 
         public void Add(long block, int index, TraceEvent what)
         {
-            var place = new TracePlace(what.Time.ToUnixTimeMilliseconds(), block, index);
-            if (place.CompareTo(before) < 0)
+            var position = new TracePlace(what.Time.ToUnixTimeMilliseconds(), block, index);
+            if (position.CompareTo(before) < 0)
             {
-                _events.Add((place, what));
+                _events.Add((position, what));
                 if (_events.Count > 4 * (limit + 1))
                 {
                     Trim();

@@ -47,11 +47,11 @@ internal sealed class ClusterOperations(ClusterNode? cluster = null)
                 Math.Round(node.LeaseLeft.TotalSeconds, 2), node.Address, node.Version, node.WireVersion,
                 node.Incarnation.Value, Link(node)))],
             table.Shards.Length,
-            table.Shards.Count(shard => cluster.Member.Homes.Find(shard.Shard).Kind == HomeKind.Moving),
+            table.Shards.Count(shard => cluster.Member.Owners.Find(shard.Shard).Kind == HomeKind.Moving),
             table.Shards.Count(shard => shard.Owner is null));
 
         string Link(NodeRow node) =>
-            node.Peer == cluster.Member.Homes.Self ? "self"
+            node.Peer == cluster.Member.Owners.Self ? "self"
             : node.State == NodeState.Down ? "-"
             : !links.TryGetValue(node.Peer, out var link) ? "not yet"
             : link.UpSince is not null ? "up"

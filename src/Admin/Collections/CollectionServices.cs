@@ -15,7 +15,7 @@ internal static class CollectionServices
 
     public static MailboxRegion WithCollections(this MailboxRegion region, IServiceProvider provider)
     {
-        region.Parts.Collections = new CollectionDependencies(
+        region.Dependencies.Collections = new CollectionDependencies(
             provider.GetRequiredService<ICollectionStore>, provider.GetRequiredService<ICollectionMailer>);
         return region;
     }

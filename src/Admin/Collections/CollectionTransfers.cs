@@ -102,7 +102,7 @@ internal sealed class CollectionTransfers(
             }
 
             var placed =
-                await PlaceAsync(target, ImportBatches.TargetOf(file, request.Into), writer, cancellationToken);
+                await FindOrCreateAsync(target, ImportBatches.TargetOf(file, request.Into), writer, cancellationToken);
             if (placed.IsRefused)
             {
                 return placed.Refusal;
@@ -129,7 +129,7 @@ internal sealed class CollectionTransfers(
     }
 
     /// <summary>Finds or creates the collection. A dry run gets an empty one that is not stored.</summary>
-    private async Task<Outcome<Collection>> PlaceAsync(
+    private async Task<Outcome<Collection>> FindOrCreateAsync(
         CollectionTarget target, string name, ItemWriter writer, CancellationToken cancellationToken)
     {
         var mailbox = target.User.Id.Mailbox;

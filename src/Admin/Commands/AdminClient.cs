@@ -11,7 +11,7 @@ namespace MailCluster.Admin.Commands;
 /// <summary>The command line's client for the admin API. Every refusal becomes a message and an exit code.</summary>
 internal sealed class AdminClient : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>An upload that is slower than this many bytes per second times out.</summary>
     private const long UploadOctetsPerSecondMin = 128 * 1024;
@@ -88,7 +88,7 @@ internal sealed class AdminClient : IDisposable
         HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(method, Url(path)) { Content = JsonContent.Create(body, type) };
-        using var answer = await SendAsync(request, Patience, cancellationToken);
+        using var answer = await SendAsync(request, RequestTimeout, cancellationToken);
     }
 
     public Task<TAnswer> PostAsync<TBody, TAnswer>(
@@ -102,7 +102,7 @@ internal sealed class AdminClient : IDisposable
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, Url(path));
         request.Content = JsonContent.Create(body, type);
-        using var answer = await SendAsync(request, Patience, cancellationToken);
+        using var answer = await SendAsync(request, RequestTimeout, cancellationToken);
         return await ReadAsync(answer, answerType, cancellationToken);
     }
 
@@ -115,14 +115,15 @@ internal sealed class AdminClient : IDisposable
     public Task<T> PostAsync<T>(
         string path, HttpContent content, long octets, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         PostAsync(
-            path, content, Patience + TimeSpan.FromSeconds(octets / UploadOctetsPerSecondMin), type, cancellationToken);
+            path, content, RequestTimeout + TimeSpan.FromSeconds(octets / UploadOctetsPerSecondMin), type,
+            cancellationToken);
 
     /// <summary>Posts a request that may take longer than the usual timeout.</summary>
     public async Task<T> PostAsync<T>(
-        string path, HttpContent content, TimeSpan patience, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        string path, HttpContent content, TimeSpan timeout, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = content };
-        using var answer = await SendAsync(request, patience, cancellationToken);
+        using var answer = await SendAsync(request, timeout, cancellationToken);
         return await ReadAsync(answer, type, cancellationToken);
     }
 
@@ -134,7 +135,8 @@ internal sealed class AdminClient : IDisposable
 
     /// <summary>Returns when the header has arrived. The caller reads the content as a stream.</summary>
     public Task<HttpResponseMessage> DownloadAsync(UrlQuery query, CancellationToken cancellationToken) => SendAsync(
-        new HttpRequestMessage(HttpMethod.Get, Url(query.ToString())), Patience, cancellationToken, isStreamed: true);
+        new HttpRequestMessage(HttpMethod.Get, Url(query.ToString())), RequestTimeout, cancellationToken,
+        isStreamed: true);
 
     private static async Task<T> ReadAsync<T>(
         HttpResponseMessage answer, JsonTypeInfo<T> type, CancellationToken cancellationToken)
@@ -156,22 +158,24 @@ internal sealed class AdminClient : IDisposable
 
     private async Task CallAsync(HttpMethod method, string path, CancellationToken cancellationToken)
     {
-        using var answer = await SendAsync(new HttpRequestMessage(method, Url(path)), Patience, cancellationToken);
+        using var answer =
+            await SendAsync(new HttpRequestMessage(method, Url(path)), RequestTimeout, cancellationToken);
     }
 
     private async Task<T> CallAsync<T>(
         HttpMethod method, string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
-        using var answer = await SendAsync(new HttpRequestMessage(method, Url(path)), Patience, cancellationToken);
+        using var answer =
+            await SendAsync(new HttpRequestMessage(method, Url(path)), RequestTimeout, cancellationToken);
         return await ReadAsync(answer, type, cancellationToken);
     }
 
     private async Task<HttpResponseMessage> SendAsync(
-        HttpRequestMessage request, TimeSpan patience, CancellationToken cancellationToken, bool isStreamed = false)
+        HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellationToken, bool isStreamed = false)
     {
         HttpResponseMessage answer;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(patience);
+        deadline.CancelAfter(timeout);
         try
         {
             answer = await _http.SendAsync(
@@ -189,7 +193,7 @@ internal sealed class AdminClient : IDisposable
         catch (TaskCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(
-                ExitCode.NoNode, $"The node at {_http.BaseAddress} did not answer within {patience.TotalSeconds} s.")
+                ExitCode.NoNode, $"The node at {_http.BaseAddress} did not answer within {timeout.TotalSeconds} s.")
             {
                 MayPass = true,
             };
@@ -202,13 +206,13 @@ internal sealed class AdminClient : IDisposable
 
         using (answer)
         {
-            var said = await ReasonAsync(answer, cancellationToken);
+            var text = await ReasonAsync(answer, cancellationToken);
             throw answer.StatusCode == HttpStatusCode.Unauthorized
                 ? new CommandException(ExitCode.NotAllowed,
                     _http.DefaultRequestHeaders.Authorization is null
                         ? $"The node at {_http.BaseAddress} requires its admin token. Pass --token-file with the file admin.token from its data directory."
                         : $"The node at {_http.BaseAddress} rejected this admin token.")
-                : new CommandException(ExitCode.Refused, said)
+                : new CommandException(ExitCode.Refused, text)
                 {
                     MayPass = answer.StatusCode
                         is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests,

@@ -14,7 +14,7 @@ namespace MailCluster.Admin.Directories;
 /// <param name="sync">A function, so that a host without directories never creates the LDAP client.</param>
 internal sealed class DirectorySchedule(
     TenantDirectoryStore store, Func<DirectorySync> sync, DirectoryMetrics metrics, TimeProvider time,
-    ILogger<DirectorySchedule> log, IShardHomes? homes = null)
+    ILogger<DirectorySchedule> log, IShardHomes? owners = null)
 {
     /// <summary>The rest of <see cref="DirectorySync.RunningMax"/> is left to administrators.</summary>
     private const int RunningMax = DirectorySync.RunningMax / 2;
@@ -70,7 +70,7 @@ internal sealed class DirectorySchedule(
     }
 
     private bool IsOwn(TenantId tenant) =>
-        homes is null || homes.Find(new ShardId(0, new MailboxId(tenant.Value).Shard)).Kind == HomeKind.Here;
+        owners is null || owners.Find(new ShardId(0, new MailboxId(tenant.Value).Shard)).Kind == HomeKind.Here;
 
     private async Task SyncAsync(TenantId tenant, CancellationToken stop)
     {

@@ -57,7 +57,7 @@ internal sealed class PoolNodes(NodeQuestions questions, TimeProvider time, Clus
         return
         [
             .. (await cluster!.ReadTableAsync(CancellationToken.None)).Nodes
-                .Where(node => names.Contains(node.Name) && node.Peer != cluster.Member.Homes.Self)
+                .Where(node => names.Contains(node.Name) && node.Peer != cluster.Member.Owners.Self)
                 .Select(static node => new PoolNode(node.Name, node.Peer)),
         ];
     }

@@ -214,7 +214,7 @@ internal sealed class ProvisioningOperations(
             ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
             ForeignPassword.Keys keys =>
                 user.Keys is { } own && ScramKeysText.Write(own) == ScramKeysText.Write(keys.Value),
-            ForeignPassword.Hash foreign => foreign.Value.Text == user.ForeignHash,
+            ForeignPassword.Hash importedHash => importedHash.Value.Text == user.ForeignHash,
             _ => false,
         },
         _ => false,

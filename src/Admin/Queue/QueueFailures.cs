@@ -17,11 +17,11 @@ internal sealed class QueueFailures(IOutboundStore store, IRouteFinder routes)
         var found = new Dictionary<long, DomainTrouble>();
         foreach (var domain in rows.Where(WaitsForDomain).GroupBy(static row => row.Remote!.Queue.Domain))
         {
-            if (await store.FindTroubleAsync(domain.Key, cancellationToken) is { } trouble)
+            if (await store.FindTroubleAsync(domain.Key, cancellationToken) is { } failure)
             {
                 foreach (var row in domain)
                 {
-                    found[row.Id.Value] = trouble;
+                    found[row.Id.Value] = failure;
                 }
             }
         }
@@ -30,11 +30,11 @@ internal sealed class QueueFailures(IOutboundStore store, IRouteFinder routes)
     }
 
     /// <summary>Returns the row with its domain's attempts, next attempt and last error merged in.</summary>
-    public static SpoolRow Apply(SpoolRow row, DomainTrouble? trouble) => trouble is null ? row : row with
+    public static SpoolRow Apply(SpoolRow row, DomainTrouble? failure) => failure is null ? row : row with
     {
-        Attempts = row.Attempts + trouble.Failures,
-        NextAttempt = row.NextAttempt > trouble.NextAttempt ? row.NextAttempt : trouble.NextAttempt,
-        LastError = trouble.Host.Length > 0 ? $"{trouble.Host}: {trouble.Answer}" : trouble.Answer,
+        Attempts = row.Attempts + failure.Failures,
+        NextAttempt = row.NextAttempt > failure.NextAttempt ? row.NextAttempt : failure.NextAttempt,
+        LastError = failure.Host.Length > 0 ? $"{failure.Host}: {failure.Answer}" : failure.Answer,
     };
 
     private bool WaitsForDomain(SpoolRow row) =>

@@ -11,7 +11,7 @@ namespace MailCluster.Admin.Queue;
 
 /// <summary>Manages accepted messages that have not yet reached their mailbox or their remote server.</summary>
 internal sealed class QueueOperations(
-    CallerDirectory lookup, ISpoolStore spool, IOutboundStore outbound, QueueWrites writes, QueueFailures troubles,
+    CallerDirectory lookup, ISpoolStore spool, IOutboundStore outbound, QueueWrites writes, QueueFailures failures,
     OutboundOptions options, TimeProvider time)
 {
     public const SpoolMarks Held = SpoolMarks.HeldByLimit | SpoolMarks.HeldByOperator;
@@ -45,20 +45,20 @@ internal sealed class QueueOperations(
 
         var filter = new SpoolFilter(mailbox, request.Recipient, request.Domain, request.User, request.Held == true);
         var rows = await spool.ListAsync(filter, new SpoolId(after), page.RowsToRead, cancellationToken);
-        var found = await troubles.FindAsync(rows, cancellationToken);
+        var found = await failures.FindAsync(rows, cancellationToken);
         return page.Of(rows, row => View(row, found.GetValueOrDefault(row.Id.Value)), row => Text(row.Id));
     }
 
     public Task<Outcome<QueuedView>> FindAsync(Caller caller, string id, CancellationToken cancellationToken) =>
         WithRowAsync<QueuedView>(
-            caller, Permission.ReadHost, id, async row => View(row, await TroubleAsync(row, cancellationToken)),
+            caller, Permission.ReadHost, id, async row => View(row, await DomainFailureAsync(row, cancellationToken)),
             cancellationToken);
 
     public Task<Outcome<QueueReasonView>> ExplainAsync(Caller caller, string id, CancellationToken cancellationToken) =>
         WithRowAsync<QueueReasonView>(
             caller, Permission.ReadHost, id,
             async row => new QueueReasonView(
-                QueueReason.Of(row, await TroubleAsync(row, cancellationToken), options.IsOn, time.GetUtcNow())),
+                QueueReason.Of(row, await DomainFailureAsync(row, cancellationToken), options.IsOn, time.GetUtcNow())),
             cancellationToken);
 
     public Task<Outcome<RetriedView>> RetryAsync(Caller caller, string id, CancellationToken cancellationToken) =>
@@ -138,7 +138,7 @@ internal sealed class QueueOperations(
 
     private static string Text(SpoolId id) => id.Value.ToString(CultureInfo.InvariantCulture);
 
-    private static QueuedView View(SpoolRow row, DomainTrouble? trouble) => View(QueueFailures.Apply(row, trouble));
+    private static QueuedView View(SpoolRow row, DomainTrouble? failure) => View(QueueFailures.Apply(row, failure));
 
     private static QueuedView View(SpoolRow row) => new(
         Text(row.Id),
@@ -162,8 +162,8 @@ internal sealed class QueueOperations(
             after => outbound.ListMarkedAsync(Held, user, after, RowsPerCommit, cancellationToken),
             static _ => true, change));
 
-    private async Task<DomainTrouble?> TroubleAsync(SpoolRow row, CancellationToken cancellationToken) =>
-        (await troubles.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
+    private async Task<DomainTrouble?> DomainFailureAsync(SpoolRow row, CancellationToken cancellationToken) =>
+        (await failures.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
 
     private async Task<Outcome<T>> WithRowAsync<T>(
         Caller caller, Permission permission, string id, Func<SpoolRow, Task<Outcome<T>>> action,

@@ -9,9 +9,9 @@ namespace MailCluster.Admin.Queue;
 /// <summary>Explains to an administrator why a message is still queued.</summary>
 internal static class QueueReason
 {
-    /// <param name="trouble">The failure to reach the recipient's domain, or null if there is none.</param>
+    /// <param name="failure">The failure to reach the recipient's domain, or null if there is none.</param>
     /// <param name="isOn">Outbound delivery is enabled.</param>
-    public static string Of(SpoolRow row, DomainTrouble? trouble, bool isOn, DateTimeOffset now)
+    public static string Of(SpoolRow row, DomainTrouble? failure, bool isOn, DateTimeOffset now)
     {
         if (row.Remote is not { } remote)
         {
@@ -66,12 +66,12 @@ internal static class QueueReason
                 + $"('mailcluster sending show'). Next attempt {In(due, now)}.";
         }
 
-        if (trouble is not null)
+        if (failure is not null)
         {
-            var next = QueueFailures.Apply(row, trouble).NextAttempt!.Value;
-            var host = trouble.Host.Length > 0 ? $"Failure at {trouble.Host}: " : "";
-            return $"No server of {trouble.Domain} has accepted mail since {Time(trouble.Since)} ({Count(trouble.Failures)}). "
-                + $"{host}{trouble.Answer}. Next attempt {In(next, now)}.";
+            var next = QueueFailures.Apply(row, failure).NextAttempt!.Value;
+            var host = failure.Host.Length > 0 ? $"Failure at {failure.Host}: " : "";
+            return $"No server of {failure.Domain} has accepted mail since {Time(failure.Since)} ({Count(failure.Failures)}). "
+                + $"{host}{failure.Answer}. Next attempt {In(next, now)}.";
         }
 
         return row.LastError is { } last

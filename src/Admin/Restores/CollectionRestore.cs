@@ -26,7 +26,7 @@ internal sealed class CollectionRestore(ICollectionStore store, CollectionChange
     public async Task<Outcome<CollectionImportView>> RestoreAsync(
         MailboxId mailbox, bool isSame, SavedCollection saved, CancellationToken cancellationToken)
     {
-        var placed = await PlaceAsync(mailbox, isSame, saved, cancellationToken);
+        var placed = await FindOrCreateAsync(mailbox, isSame, saved, cancellationToken);
         var written = placed.IsRefused ? placed.Refusal : await _writer.WriteAsync(
             placed.Value,
             [
@@ -43,7 +43,7 @@ internal sealed class CollectionRestore(ICollectionStore store, CollectionChange
             : written;
     }
 
-    private async Task<Outcome<Collection>> PlaceAsync(
+    private async Task<Outcome<Collection>> FindOrCreateAsync(
         MailboxId mailbox, bool isSame, SavedCollection saved, CancellationToken cancellationToken)
     {
         var all = (await store.ListAsync(mailbox, cancellationToken)).RemoveAll(each => each.Kind != saved.Kind);

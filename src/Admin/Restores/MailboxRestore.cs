@@ -18,7 +18,7 @@ namespace MailCluster.Admin.Restores;
 internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFolders folders, int headOctets)
 {
     private readonly PresentMessages _present = new(store.Bodies, headOctets);
-    private readonly Dictionary<int, FolderId> _places = [];
+    private readonly Dictionary<int, FolderId> _targetFolders = [];
 
     /// <summary>Creates the folders that are missing, and lists the messages that are present.</summary>
     /// <param name="isSame">The mailbox is the one that was saved, so a renamed folder is known by its id.</param>
@@ -33,7 +33,7 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
         var (byId, byName) = (existing.Folders.ToLookup(static row => row.Id.Value), Names(existing));
         foreach (var folder in saved)
         {
-            _places[folder.Id] = ((isSame ? byId[folder.Id].FirstOrDefault() : null)
+            _targetFolders[folder.Id] = ((isSame ? byId[folder.Id].FirstOrDefault() : null)
                 ?? byName[FolderName.Normalize(folder.Name)].FirstOrDefault()
                 ?? existing.Folders.FirstOrDefault(
                     row => row.SpecialUse is not null && row.SpecialUse == folder.SpecialUse))
@@ -72,9 +72,10 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
         using var body =
             new UploadedBody(new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, headOctets);
         await body.ReadHeadAsync(content, cancellationToken);
-        var folder = PlaceOf(message.Folder);
+        var folder = TargetFolderOf(message.Folder);
         if (await _present.TryMatchAsync(
-            message.Date, message.Octets, body.Head, folder, message.CopiesIn.Select(PlaceOf), cancellationToken))
+            message.Date, message.Octets, body.Head, folder, message.CopiesIn.Select(TargetFolderOf),
+            cancellationToken))
         {
             return false;
         }
@@ -96,7 +97,7 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
     private static ILookup<string, FolderRow> Names(MailboxFolders existing) =>
         existing.Folders.ToLookup(static row => FolderName.Normalize(row.Name));
 
-    private FolderId PlaceOf(int saved) => _places.GetValueOrDefault(saved, FolderId.Inbox);
+    private FolderId TargetFolderOf(int saved) => _targetFolders.GetValueOrDefault(saved, FolderId.Inbox);
 
     private async Task<bool> TryPutAsync(FolderId folder, SavedMessage message, UploadedBody body)
     {

@@ -35,7 +35,7 @@ internal sealed class PresentMessages(IBodyStore bodies, int headOctets)
         long date, uint octets, ReadOnlyMemory<byte> head, FolderId folder, IEnumerable<FolderId> reserved,
         CancellationToken cancellationToken)
     {
-        foreach (var (place, body) in _unread.Remove((date, octets), out var alike) ? alike : [])
+        foreach (var (target, body) in _unread.Remove((date, octets), out var alike) ? alike : [])
         {
             int count;
             try
@@ -50,7 +50,7 @@ internal sealed class PresentMessages(IBodyStore bodies, int headOctets)
 
             var key = (date, octets, DigestOf(_head.AsSpan(0, count)));
             _copies.TryAdd(key, []);
-            _copies[key][place] = _copies[key].GetValueOrDefault(place) + 1;
+            _copies[key][target] = _copies[key].GetValueOrDefault(target) + 1;
         }
 
         var saved = (date, octets, DigestOf(head.Span));

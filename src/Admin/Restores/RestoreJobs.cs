@@ -30,7 +30,7 @@ internal sealed partial class RestoreJobs(
     public async Task<Outcome<RestoreRun>> BeginAsync(
         Caller caller, string backup, BackupStart start, CancellationToken cancellationToken)
     {
-        if (resources.Why is { } shortage)
+        if (resources.Reason is { } shortage)
         {
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
         }
@@ -102,7 +102,8 @@ internal sealed partial class RestoreJobs(
     {
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
-            if ((await TryReportAsync(run.View) ? resources.Why : "The progress could not be recorded.") is { } reason)
+            if ((await TryReportAsync(run.View) ? resources.Reason : "The progress could not be recorded.")
+                is { } reason)
             {
                 await stop.CancelAsync();
                 return reason;

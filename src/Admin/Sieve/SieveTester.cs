@@ -84,7 +84,7 @@ internal sealed class SieveTester(
     private static string Join(params string?[] notes) =>
         string.Join("; ", notes.Where(static note => !string.IsNullOrEmpty(note)));
 
-    private static string Line(string text) => ForeignText.OneLine(text.ReplaceLineEndings(" ")).Trim();
+    private static string Line(string text) => UntrustedText.OneLine(text.ReplaceLineEndings(" ")).Trim();
 
     /// <summary>
     /// Without a named script, the active scripts of the levels above run too, if the caller may read them.

@@ -4,5 +4,5 @@ namespace MailCluster.Admin.Uploads;
 internal interface IResourceShortage
 {
     /// <summary>The reason, or null if there is no shortage.</summary>
-    string? Why { get; }
+    string? Reason { get; }
 }

@@ -27,12 +27,12 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
     /// </summary>
     private const int ForwardedMax = 16;
 
-    private readonly SemaphoreSlim _places = new(UploadsMax);
+    private readonly SemaphoreSlim _slots = new(UploadsMax);
 
     /// <summary>Takes an upload slot. Returns null if none is free.</summary>
-    public IDisposable? TryEnter() => _places.Wait(0) ? new Place(_places) : null;
+    public IDisposable? TryEnter() => _slots.Wait(0) ? new UploadSlot(_slots) : null;
 
-    public void Dispose() => _places.Dispose();
+    public void Dispose() => _slots.Dispose();
 
     public async Task<IReadOnlyList<string>> FindKnownAsync(
         MailboxId mailbox, IReadOnlyList<string> keys, CancellationToken cancellationToken)
@@ -58,7 +58,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         MailboxId mailbox, MultipartReader parts, CancellationToken cancellationToken)
     {
         List<Task<UploadResult>> results = [];
-        var home = importer.HomeOf(mailbox);
+        var owner = importer.HomeOf(mailbox);
         try
         {
             while (results.Count < MessagesMax && await parts.ReadNextSectionAsync(cancellationToken) is { } part)
@@ -66,8 +66,8 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
                 // UIDs must arrive in order, but messages that are sent to another node in several parts can overtake
                 // each other.
                 var isPlaced = part.Headers?.ContainsKey(UploadHeaders.Folder) == true;
-                results.Add(await TakeAsync(mailbox, home, part, cancellationToken));
-                if (home is not null && (isPlaced || results.Count % ForwardedMax == 0))
+                results.Add(await TakeAsync(mailbox, owner, part, cancellationToken));
+                if (owner is not null && (isPlaced || results.Count % ForwardedMax == 0))
                 {
                     await Task.WhenAll(results);
                 }
@@ -92,7 +92,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
     /// The outer task completes when the message has been read and ordered, the inner when it is committed or refused.
     /// </summary>
     private async Task<Task<UploadResult>> TakeAsync(
-        MailboxId mailbox, NodePeer? home, MultipartSection part, CancellationToken cancellationToken)
+        MailboxId mailbox, NodePeer? owner, MultipartSection part, CancellationToken cancellationToken)
     {
         if (UploadHeaders.Read(part, out var fault) is not { } headers)
         {
@@ -106,7 +106,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         }
 
         var body = new UploadedBody(
-            new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, importer.HeadOctetsMaxFor(home));
+            new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, importer.HeadOctetsMaxFor(owner));
         var isHandedOver = false;
         try
         {
@@ -119,7 +119,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
             }
 
             isHandedOver = true;
-            return ImportAsync(mailbox, home, headers, body);
+            return ImportAsync(mailbox, owner, headers, body);
         }
         finally
         {
@@ -132,14 +132,14 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
     }
 
     private async Task<UploadResult> ImportAsync(
-        MailboxId mailbox, NodePeer? home, UploadHeaders headers, UploadedBody body)
+        MailboxId mailbox, NodePeer? owner, UploadHeaders headers, UploadedBody body)
     {
         using (body)
         {
             var message = new ImportedMessage(
                 mailbox, headers.Key, headers.Origin, body.Body, body.Head, (uint)body.Octets, body.Chunks,
                 body.WireOctets) { Place = headers.Place };
-            var verdict = await importer.ImportAsync(message, home);
+            var verdict = await importer.ImportAsync(message, owner);
             if (verdict is not (ImportVerdict.Stored or ImportVerdict.StoredWithoutKeywords))
             {
                 // If the message was stored after all, it has no staged chunks left to discard.
@@ -150,8 +150,8 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         }
     }
 
-    private sealed class Place(SemaphoreSlim places) : IDisposable
+    private sealed class UploadSlot(SemaphoreSlim slots) : IDisposable
     {
-        public void Dispose() => places.Release();
+        public void Dispose() => slots.Release();
     }
 }

@@ -102,8 +102,8 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
         return true;
     }
 
-    private static bool TryReadNumber(string text, uint most, out uint number) =>
-        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number <= most;
+    private static bool TryReadNumber(string text, uint max, out uint number) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number <= max;
 
     private static bool TryReadFlags(string text, out MessageAttributes flags)
     {

@@ -18,7 +18,7 @@ internal sealed class UploadOperations(
         lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken)
         .RunAsync<UploadAnswer>(async account =>
         {
-            if (resources.Why is { } shortage)
+            if (resources.Reason is { } shortage)
             {
                 return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
             }

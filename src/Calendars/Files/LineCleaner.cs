@@ -223,9 +223,9 @@ internal sealed class LineCleaner(Encoding? charset)
         if (labelled is null && IsDamagedUtf8(octets, label))
         {
             // Android cuts long values in the middle of a character.
-            var mended = Encoding.UTF8.GetString(octets).TrimEnd('\uFFFD');
-            _damaged ??= ContentProblem.Excerpt(mended);
-            return mended;
+            var repaired = Encoding.UTF8.GetString(octets).TrimEnd('\uFFFD');
+            _damaged ??= ContentProblem.Excerpt(repaired);
+            return repaired;
         }
 
         if ((labelled ?? charset) is { } known)

@@ -1,6 +1,6 @@
 namespace MailCluster.Dav.Http;
 
-internal enum Place
+internal enum PathKind
 {
     /// <summary>"/", where a client that knows only the host name asks for its principal.</summary>
     Host,
@@ -22,34 +22,34 @@ internal enum Place
 /// <param name="IsContacts">True below /dav/addressbooks/.</param>
 /// <param name="Owner">The user's address, as the client spelled it.</param>
 internal sealed record DavPath(
-    Place Place, bool IsContacts = false, string Owner = "", string Collection = "", string Item = "")
+    PathKind Place, bool IsContacts = false, string Owner = "", string Collection = "", string Item = "")
 {
     public const string Prefix = "/dav/";
 
     /// <summary>Clients name an item after its UID, which may contain a slash. A stored name cannot.</summary>
     private const char StoredSlash = '\u2215';
 
-    public static readonly DavPath Root = new(Place.Root);
-    public static readonly DavPath Principals = new(Place.Principals);
-    private static readonly DavPath Nowhere = new(Place.Nowhere);
+    public static readonly DavPath Root = new(PathKind.Root);
+    public static readonly DavPath Principals = new(PathKind.Principals);
+    private static readonly DavPath Nowhere = new(PathKind.Nowhere);
 
     public string Href => Place switch
     {
-        Place.Host => "/",
-        Place.Principals => $"{Prefix}principals/",
-        Place.Principal => $"{Prefix}principals/{Escape(Owner)}/",
-        Place.Homes => $"{Prefix}{Homes}/",
-        Place.Home => $"{Prefix}{Homes}/{Escape(Owner)}/",
-        Place.Collection => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/",
-        Place.Item => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/{Escape(Item)}",
+        PathKind.Host => "/",
+        PathKind.Principals => $"{Prefix}principals/",
+        PathKind.Principal => $"{Prefix}principals/{Escape(Owner)}/",
+        PathKind.Homes => $"{Prefix}{Homes}/",
+        PathKind.Home => $"{Prefix}{Homes}/{Escape(Owner)}/",
+        PathKind.Collection => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/",
+        PathKind.Item => $"{Prefix}{Homes}/{Escape(Owner)}/{Escape(Collection)}/{Escape(Item)}",
         _ => Prefix,
     };
 
     private string Homes => IsContacts ? "addressbooks" : "calendars";
 
-    public static DavPath PrincipalOf(string owner) => new(Place.Principal, Owner: owner);
+    public static DavPath PrincipalOf(string owner) => new(PathKind.Principal, Owner: owner);
 
-    public static DavPath HomeOf(string owner, bool isContacts) => new(Place.Home, isContacts, owner);
+    public static DavPath HomeOf(string owner, bool isContacts) => new(PathKind.Home, isContacts, owner);
 
     /// <summary>
     /// Parses an absolute path or URL. The host is ignored, because a proxy may have changed it.
@@ -68,7 +68,7 @@ internal sealed record DavPath(
         if (parts is not [var first, .. var rest] || !first.Equals("dav", StringComparison.OrdinalIgnoreCase)
             || Array.Exists(rest, static part => part is "." or ".." || part.Any(char.IsControl)))
         {
-            return parts is [] ? new(Place.Host) : Nowhere;
+            return parts is [] ? new(PathKind.Host) : Nowhere;
         }
 
         // An address may contain a slash, and is not a stored name.
@@ -84,10 +84,10 @@ internal sealed record DavPath(
             ["principals"] => Principals,
             ["principals", var owner] => PrincipalOf(owner),
             [not ("calendars" or "addressbooks"), ..] => Nowhere,
-            [_] => new(Place.Homes, isContacts),
+            [_] => new(PathKind.Homes, isContacts),
             [_, var owner] => HomeOf(owner, isContacts),
-            [_, var owner, var collection] => new(Place.Collection, isContacts, owner, collection),
-            [_, var owner, var collection, var item] => new(Place.Item, isContacts, owner, collection, item),
+            [_, var owner, var collection] => new(PathKind.Collection, isContacts, owner, collection),
+            [_, var owner, var collection, var item] => new(PathKind.Item, isContacts, owner, collection, item),
             _ => Nowhere,
         };
     }
@@ -97,11 +97,11 @@ internal sealed record DavPath(
         href.StartsWith('/') || href.Contains("://", StringComparison.Ordinal) ? href
         : Href[..(Href.LastIndexOf('/') + 1)] + href);
 
-    public DavPath Parent => Place == Place.Item ? ToCollection(Collection) : HomeOf(Owner, IsContacts);
+    public DavPath Parent => Place == PathKind.Item ? ToCollection(Collection) : HomeOf(Owner, IsContacts);
 
-    public DavPath ToCollection(string name) => new(Place.Collection, IsContacts, Owner, name);
+    public DavPath ToCollection(string name) => new(PathKind.Collection, IsContacts, Owner, name);
 
-    public DavPath ToItem(string name) => new(Place.Item, IsContacts, Owner, Collection, name);
+    public DavPath ToItem(string name) => new(PathKind.Item, IsContacts, Owner, Collection, name);
 
     /// <summary>"@" stays as it is, because clients compare hrefs with the URLs that they built themselves.</summary>
     private static string Escape(string name) =>

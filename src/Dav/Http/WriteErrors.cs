@@ -12,7 +12,7 @@ internal static class WriteErrors
     public static DavError? Of(CollectionResult result, DavPath target) => result.Outcome switch
     {
         CollectionOutcome.Done => null,
-        CollectionOutcome.NoCollection when target.Place == Place.Item => DavError.NoParent,
+        CollectionOutcome.NoCollection when target.Place == PathKind.Item => DavError.NoParent,
         CollectionOutcome.NoCollection or CollectionOutcome.NoItem => DavError.NotFound,
         CollectionOutcome.ConditionFailed => DavError.Changed,
         CollectionOutcome.UidConflict => new(
@@ -28,7 +28,7 @@ internal static class WriteErrors
             "The default address book cannot be deleted or moved."),
         CollectionOutcome.Protected => DavError.Forbidden(
             Name.CalDav("default-calendar-needed"), "The default calendar and the inbox cannot be deleted or moved."),
-        CollectionOutcome.TooLarge when target.Place == Place.Item => TooLarge(target),
+        CollectionOutcome.TooLarge when target.Place == PathKind.Item => TooLarge(target),
         CollectionOutcome.TooLarge => Full("The properties are too large."),
         CollectionOutcome.TooMany => Full(
             $"A user may have {CollectionLimits.CollectionsMax} collections, each with {CollectionLimits.ItemsMax} "

@@ -42,7 +42,7 @@ internal static class CopyMove
     private static async ValueTask<DavError?> RenameAsync(
         DavRequest request, Resource source, DavPath to, Resource? replaced)
     {
-        if (to.Place != Place.Collection || to.IsContacts != source.Path.IsContacts
+        if (to.Place != PathKind.Collection || to.IsContacts != source.Path.IsContacts
             || replaced?.Kind == ResourceKinds.Outbox)
         {
             return MakeCollection.Misplaced(source.Path.IsContacts);

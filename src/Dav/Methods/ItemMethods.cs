@@ -116,10 +116,10 @@ internal static class ItemMethods
     /// <summary>Finds the calendar or address book in which a client may store an item at this path.</summary>
     public static async ValueTask<(Resource? Parent, DavError? Error)> FindParentAsync(DavRequest request, DavPath path)
     {
-        var parent = path.Place == Place.Item ? await request.FindAsync(path.Parent) : null;
+        var parent = path.Place == PathKind.Item ? await request.FindAsync(path.Parent) : null;
         var error = parent?.Is(ResourceKinds.Calendar | ResourceKinds.Book) == true
-            ? request.Services.Shortage.Why is null ? null : DavError.Unavailable
-            : parent is null && path.Place is Place.Item or Place.Nowhere ? DavError.NoParent
+            ? request.Services.Shortage.Reason is null ? null : DavError.Unavailable
+            : parent is null && path.Place is PathKind.Item or PathKind.Nowhere ? DavError.NoParent
             : parent is null && path == request.Path && await request.FindAsync(path) is not null ? DavError.NotAllowed
             : DavError.Forbidden("Items can be stored only in a calendar or an address book.");
         return (parent, error);

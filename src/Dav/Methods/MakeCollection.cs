@@ -62,8 +62,8 @@ internal static class MakeCollection
             return isCalendarMethod ? exists : exists with { Status = StatusCodes.Status405MethodNotAllowed };
         }
 
-        return path.Place == Place.Item && await request.FindAsync(path.Parent) is null ? DavError.NoParent
-            : path.Place != Place.Collection || (isCalendarMethod && path.IsContacts)
+        return path.Place == PathKind.Item && await request.FindAsync(path.Parent) is null ? DavError.NoParent
+            : path.Place != PathKind.Collection || (isCalendarMethod && path.IsContacts)
                 ? Misplaced(path.IsContacts && !isCalendarMethod)
             : null;
     }

@@ -21,7 +21,7 @@ internal static class PropertyMethods
         }
 
         var depth = request.Depth ?? DavRequest.Infinity;
-        if (depth > 1 && target.Path.Place is Place.Root or Place.Homes or Place.Home)
+        if (depth > 1 && target.Path.Place is PathKind.Root or PathKind.Homes or PathKind.Home)
         {
             return DavError.Forbidden(Name.Dav("propfind-finite-depth"), "Send the header Depth: 0 or Depth: 1.");
         }

@@ -22,7 +22,7 @@ internal static class MultigetReport
         var parents = (target.Is(ResourceKinds.Homes) ? await request.ListAsync(target) : [target])
             .Where(static parent => parent.Collection is not null)
             .ToDictionary(static parent => parent.Path.Collection);
-        bool IsInside(DavPath path) => path.Place == Place.Item && path.IsContacts == target.Path.IsContacts
+        bool IsInside(DavPath path) => path.Place == PathKind.Item && path.IsContacts == target.Path.IsContacts
             && (target.Item is null || path.Item == target.Item.Name)
             && (path.Owner.Equals(target.Path.Owner, StringComparison.OrdinalIgnoreCase)
                 || path.Owner.Equals(request.User.Address, StringComparison.OrdinalIgnoreCase));

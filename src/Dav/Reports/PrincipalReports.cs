@@ -34,7 +34,7 @@ internal static class PrincipalReports
             return DavError.BadRequest("The report needs self or principal-property.");
         }
 
-        var isAbovePrincipal = target.Path.Place is Place.Root or Place.Principals;
+        var isAbovePrincipal = target.Path.Place is PathKind.Root or PathKind.Principals;
         var findsPrincipal = property is null || property == Name.Dav("principal-URL") || property == Name.Dav("owner");
         return await ListAsync(
             request, body,
@@ -57,7 +57,7 @@ internal static class PrincipalReports
         }
 
         var isAnyOf = body.Attribute("test") == "anyof";
-        var isInScope = target.Path.Place is Place.Host or Place.Root or Place.Principals
+        var isInScope = target.Path.Place is PathKind.Host or PathKind.Root or PathKind.Principals
             || body.Child(Name.Dav("apply-to-principal-collection-set")) is not null;
         var (addresses, isTruncated) = (new SortedSet<string>(StringComparer.Ordinal), false);
         foreach (var (_, text) in terms.Where(term => isInScope && term.IsSearchable).Distinct())

@@ -38,10 +38,10 @@ internal static class ReportTable
     }
 
     /// <summary>Reads limit and its nresults. Returns null if it is not a number.</summary>
-    public static int? LimitOf(Element body, string space, int most) =>
-        body.Child(new(space, "limit")) is not { } limit ? most
+    public static int? LimitOf(Element body, string space, int max) =>
+        body.Child(new(space, "limit")) is not { } limit ? max
         : ulong.TryParse(limit.Child(new(space, "nresults"))?.Text, null, out var wanted)
-            ? (int)Math.Min(wanted, (ulong)most)
+            ? (int)Math.Min(wanted, (ulong)max)
         : null;
 
     private sealed record Report(

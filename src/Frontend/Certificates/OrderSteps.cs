@@ -13,7 +13,7 @@ internal sealed class OrderSteps(
     TimeProvider time)
 {
     /// <summary>A CA that retries a failed validation by itself (§8.2) gets this long to succeed.</summary>
-    private static readonly TimeSpan RetryPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(1);
 
     /// <exception cref="AcmeException">A request failed, or the order cannot be completed.</exception>
     public async Task<CertificateStep> AdvanceAsync(
@@ -113,7 +113,7 @@ internal sealed class OrderSteps(
         var now = time.GetUtcNow();
         var poll = CertificateSchedule.Poll(progress, reply.RetryAfter, now);
         return problems.Count == 0 ? poll
-            : isRetrying && row.Requests == 0 && poll.Due - progress.Order!.Placed < RetryPatience
+            : isRetrying && row.Requests == 0 && poll.Due - progress.Order!.Placed < RetryTimeout
                 ? poll with { Progress = poll.Progress with { Problem = problems.Values.First() }, HasProblem = true }
             : CertificateSchedule.Rejected(progress, problems, row.Issued, now);
     }

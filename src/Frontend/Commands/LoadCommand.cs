@@ -190,7 +190,7 @@ internal sealed class LoadCommand
         using var interrupt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var first = EndBy(PosixSignal.SIGINT, interrupt);
         using var second = EndBy(PosixSignal.SIGTERM, interrupt);
-        var wishes = new LoadWishes
+        var options = new LoadWishes
         {
             Scenario = scenario,
             LedgerPath = Path.GetFullPath(arguments.GetValue(_ledger)
@@ -206,7 +206,7 @@ internal sealed class LoadCommand
             Second = view.Second,
             Happened = view.Happened,
         };
-        var result = await view.ShowAsync(() => LoadRun.RunAsync(wishes, interrupt.Token));
+        var result = await view.ShowAsync(() => LoadRun.RunAsync(options, interrupt.Token));
         if (report is not null)
         {
             HtmlReport.Write(report, result, _time.GetLocalNow());

@@ -82,8 +82,8 @@ internal static class ServeCommand
             await using var health = new StartupHealth(options, TimeProvider.System);
             await using var node =
                 await Composition.OpenAsync(options, Console.OpenStandardOutput(), TimeProvider.System);
-            SayWhatIsNotInForce(node, loaded);
-            node.Services.GetRequiredService<SaslOffer>().Say();
+            ReportInactiveSettings(node, loaded);
+            node.Services.GetRequiredService<SaslOffer>().LogOffer();
             if (request.Users > 0)
             {
                 await UserSeeding.RunAsync(node, request.Users, terminal, cancellationToken);
@@ -128,7 +128,7 @@ internal static class ServeCommand
         }
     }
 
-    private static void SayWhatIsNotInForce(Node node, LoadedConfiguration loaded)
+    private static void ReportInactiveSettings(Node node, LoadedConfiguration loaded)
     {
         var log = node.Loggers.CreateLogger("MailCluster.Node");
         foreach (var advice in loaded.Advice)

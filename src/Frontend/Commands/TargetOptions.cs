@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>The options of "conformance" that name the server under test and its configured limits.</summary>
 internal sealed class TargetOptions
 {
-    private static readonly Target Defaults = new() { Smtp = new Place("", 1) };
+    private static readonly Target Defaults = new() { Smtp = new TargetEndpoint("", 1) };
 
     private readonly Option<string> _target = new("--target")
     {
@@ -127,7 +127,7 @@ internal sealed class TargetOptions
     };
 
     private readonly Option<double> _timeout = Time("--timeout",
-        "How long to wait for a reply, in seconds", Defaults.Patience);
+        "How long to wait for a reply, in seconds", Defaults.Timeout);
 
     public void AddTo(Command command)
     {
@@ -145,10 +145,11 @@ internal sealed class TargetOptions
 
     public Target Read(ParseResult arguments, Terminal terminal) => new()
     {
-        Smtp = Place(_target.Name, arguments.GetRequiredValue(_target)),
-        Submission = arguments.GetValue(_submission) is { } submission ? Place(_submission.Name, submission) : null,
-        Pop3 = arguments.GetValue(_pop3) is { } pop3 ? Place(_pop3.Name, pop3) : null,
-        Imap = arguments.GetValue(_imap) is { } imap ? Place(_imap.Name, imap) : null,
+        Smtp = ParseEndpoint(_target.Name, arguments.GetRequiredValue(_target)),
+        Submission = arguments.GetValue(_submission) is { } submission
+            ? ParseEndpoint(_submission.Name, submission) : null,
+        Pop3 = arguments.GetValue(_pop3) is { } pop3 ? ParseEndpoint(_pop3.Name, pop3) : null,
+        Imap = arguments.GetValue(_imap) is { } imap ? ParseEndpoint(_imap.Name, imap) : null,
         Tls = arguments.GetValue(_tls),
         Pop3Tls = arguments.GetValue(_pop3Tls),
         ImapTls = arguments.GetValue(_imapTls),
@@ -174,7 +175,7 @@ internal sealed class TargetOptions
         Pop3IdleLoggedOn = TimeSpan.FromSeconds(arguments.GetValue(_pop3IdleLoggedOn)),
         Slow = arguments.GetValue(_slow),
         Flood = arguments.GetValue(_flood),
-        Patience = TimeSpan.FromSeconds(arguments.GetValue(_timeout)),
+        Timeout = TimeSpan.FromSeconds(arguments.GetValue(_timeout)),
     };
 
     private string? Password(ParseResult arguments, Terminal terminal)
@@ -187,8 +188,8 @@ internal sealed class TargetOptions
         return arguments.GetValue(_user) is null ? null : terminal.Secret("Password:");
     }
 
-    private static Place Place(string option, string text) =>
-        Conformance.Place.Parse(text)
+    private static TargetEndpoint ParseEndpoint(string option, string text) =>
+        Conformance.TargetEndpoint.Parse(text)
             ?? throw new CommandException(ExitCode.Usage, $"{option}: \"{text}\" is not host:port.");
 
     private static Option<int> Number(string name, string what, int otherwise)

@@ -11,7 +11,7 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>The protocol-independent settings of a listener.</summary>
-/// <param name="Places">
+/// <param name="Slots">
 /// The connection slots on this node (OXSMTP-EV-15). All POP3 listeners share one instance, as do all IMAP listeners.
 /// </param>
 internal sealed record BindingEdge(
@@ -22,7 +22,7 @@ internal sealed record BindingEdge(
     ImmutableArray<IPNetwork> ProxyProtocolFrom,
     TimeSpan? ConnectionTimeout,
     TimeSpan InactivityTimeout,
-    ConnectionSlots Places)
+    ConnectionSlots Slots)
 {
     /// <summary>
     /// The key under which per-client limits are counted. Listeners with the same scope share their counts.
@@ -36,7 +36,7 @@ internal sealed record BindingEdge(
     public bool RefusesWhenShort { get; init; }
 
     /// <summary>True for a gateway listener. Its clients are the first to be rejected under overload.</summary>
-    public bool IsForStrangers { get; init; }
+    public bool IsGateway { get; init; }
 
     public bool IsProxy(IPAddress peer)
     {

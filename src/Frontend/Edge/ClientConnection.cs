@@ -35,7 +35,7 @@ internal sealed class ClientConnection : ITimed
     private readonly IdleClock _clock;
     private readonly ConnectionClocks _clocks;
     private readonly long _accepted;
-    private readonly TimerWheel.Place _place;
+    private readonly TimerWheel.Entry _timerEntry;
     private SslStream? _tls;
     private DeflatedStream? _compressed;
     private (PipeReader Input, PipeWriter Output) _uncompressed;
@@ -61,7 +61,7 @@ internal sealed class ClientConnection : ITimed
         Output = transport.Transport.Output;
         Remote = (transport.RemoteEndPoint as IPEndPoint) ?? new IPEndPoint(IPAddress.None, 0);
         Local = (transport.LocalEndPoint as IPEndPoint) ?? new IPEndPoint(IPAddress.None, 0);
-        _place = clock.Add(this, _clocks.Next);
+        _timerEntry = clock.Add(this, _clocks.Next);
     }
 
     public PipeReader Input { get; private set; }
@@ -90,7 +90,7 @@ internal sealed class ClientConnection : ITimed
     public IPEndPoint Local { get; set; }
 
     /// <summary>The admission result, including the slots to release when the connection closes.</summary>
-    public ConnectionSlot Place { get; set; }
+    public ConnectionSlot Slot { get; set; }
 
     /// <summary>Why the connection ended; null while it is open.</summary>
     public ConnectionEndReason? Ended { get; set; }
@@ -176,7 +176,7 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>Releases the compressor while the client is idle.</summary>
-    public void Rest() => _compressed?.Rest();
+    public void ReleaseIdleBuffers() => _compressed?.ReleaseIdleBuffers();
 
     /// <summary>
     /// Restarts the idle timeout after a write, so that a slow reader of a large message is not cut off.
@@ -302,7 +302,7 @@ internal sealed class ClientConnection : ITimed
         _transport.Abort(new ConnectionAbortedException("The client did not read the final reply in time."));
 
     /// <summary>Ends the session from any thread, because the drain has timed out or the user is disabled.</summary>
-    public void TellToEnd(ConnectionEndReason why)
+    public void RequestEnd(ConnectionEndReason why)
     {
         if (Volatile.Read(ref _session) is { } session)
         {
@@ -318,7 +318,7 @@ internal sealed class ClientConnection : ITimed
     /// <summary>
     /// Tells the session that the node is draining. A connection without one is refused at its greeting.
     /// </summary>
-    public void TellOfDrain() => Volatile.Read(ref _session)?.Tell(Signal.Drain, ActorRefs.NoSender);
+    public void NotifyDrain() => Volatile.Read(ref _session)?.Tell(Signal.Drain, ActorRefs.NoSender);
 
     /// <summary>Called by the timer wheel, on the timer's thread.</summary>
     public long Due(long now)
@@ -429,7 +429,7 @@ internal sealed class ClientConnection : ITimed
         }
         finally
         {
-            _place.Remove();
+            _timerEntry.Remove();
         }
     }
 
@@ -442,5 +442,5 @@ internal sealed class ClientConnection : ITimed
     }
 
     /// <summary>Makes sure that the timer wheel calls back no later than the next deadline.</summary>
-    private void Wind() => _place.NoLaterThan(_clocks.Next);
+    private void Wind() => _timerEntry.NoLaterThan(_clocks.Next);
 }

@@ -26,7 +26,7 @@ internal sealed class Connections(
     /// <summary>Counts a connection for its client's address, once it has been admitted or refused.</summary>
     public void Count(ClientConnection connection) => activity.CountConnection(
         EdgeText.Of(connection.Remote.Address),
-        connection.Place.Refusal is { } why ? ConnectionRefusals.Describe(why) : null);
+        connection.Slot.Refusal is { } why ? ConnectionRefusals.Describe(why) : null);
 
     /// <summary>Runs a step before the session exists, such as reading the PROXY header.</summary>
     /// <param name="step">Returns null to continue, or the reason to close the connection.</param>

@@ -22,7 +22,7 @@ internal sealed class EdgeDrain(
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LastLines = TimeSpan.FromSeconds(5);
 
-    private readonly CancellationTokenSource _hurry = new();
+    private readonly CancellationTokenSource _stopWaiting = new();
     private readonly List<PosixSignalRegistration> _signals = [];
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -35,7 +35,7 @@ internal sealed class EdgeDrain(
             {
                 if (status.IsDraining)
                 {
-                    _hurry.Cancel();
+                    _stopWaiting.Cancel();
                 }
             }));
         }
@@ -50,7 +50,7 @@ internal sealed class EdgeDrain(
         status.Drain();
         var started = time.GetTimestamp();
         EdgeLog.DrainStarted(log, clock.Count, options.Node.DrainTimeout);
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _hurry.Token);
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopWaiting.Token);
         var longest = options.Node.DrainTimeout > LastLines ? options.Node.DrainTimeout : LastLines;
         using var tooLate = new CancellationTokenSource(longest, time);
         using var handingOver = CancellationTokenSource.CreateLinkedTokenSource(enough.Token, tooLate.Token);
@@ -81,7 +81,7 @@ internal sealed class EdgeDrain(
 
     public void Dispose()
     {
-        _hurry.Dispose();
+        _stopWaiting.Dispose();
         foreach (var signal in _signals)
         {
             signal.Dispose();

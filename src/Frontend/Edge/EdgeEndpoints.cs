@@ -60,16 +60,16 @@ internal static class EdgeEndpoints
             };
         }
 
-        var places = new ConnectionSlots(options.Pop3.MaxConnections);
+        var slots = new ConnectionSlots(options.Pop3.MaxConnections);
         foreach (var pop3 in options.Pop3.Bindings)
         {
-            yield return Pop3(pop3, options, sasl, canTls, places);
+            yield return Pop3(pop3, options, sasl, canTls, slots);
         }
 
-        places = new ConnectionSlots(options.Imap.MaxConnections);
+        slots = new ConnectionSlots(options.Imap.MaxConnections);
         foreach (var imap in options.Imap.Bindings)
         {
-            yield return Imap(imap, options.Imap, sasl, canTls, places);
+            yield return Imap(imap, options.Imap, sasl, canTls, slots);
         }
 
         foreach (var sieve in ManageSieveBinding.Of(options.Sieve, sasl, canTls))
@@ -117,7 +117,7 @@ internal static class EdgeEndpoints
                 MessagesPerMinute = options.MessageRateLimit ?? int.MaxValue,
             },
             RefusesWhenShort = true,
-            IsForStrangers = options.Role == SmtpRole.Gateway,
+            IsGateway = options.Role == SmtpRole.Gateway,
         };
 
     private static SmtpSessionOptions SmtpSession(
@@ -150,9 +150,9 @@ internal static class EdgeEndpoints
         };
     }
 
-    /// <param name="places">The connection slots that all listeners of the protocol share (MaxConnections).</param>
+    /// <param name="slots">The connection slots that all listeners of the protocol share (MaxConnections).</param>
     public static Pop3Binding Pop3(
-        AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionSlots places)
+        AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionSlots slots)
     {
         var mechanisms = sasl.Of("pop3", all.Pop3.MechanismsOf(options));
         var others = SaslMechanisms.WithoutScram(mechanisms);
@@ -160,7 +160,7 @@ internal static class EdgeEndpoints
             || (canTls && options.Tls != BindingTls.None);
         return new(new BindingEdge(
             options.Name, "pop3", options.Endpoints, options.Tls, options.ProxyProtocolFrom,
-            ConnectionTimeout: null, all.Pop3.PreAuthenticatedConnectionTimeout, places)
+            ConnectionTimeout: null, all.Pop3.PreAuthenticatedConnectionTimeout, slots)
         {
             Scope = Pop3Scope,
             Sources = new SourceRules { PerSource = LimitOf(all.Pop3.MaxConnectionFromSingleIP) },
@@ -193,14 +193,14 @@ internal static class EdgeEndpoints
 
     /// <inheritdoc cref="Pop3"/>
     public static ImapBinding Imap(
-        AccessBindingOptions options, ImapOptions all, SaslOffer sasl, bool canTls, ConnectionSlots places)
+        AccessBindingOptions options, ImapOptions all, SaslOffer sasl, bool canTls, ConnectionSlots slots)
     {
         var mechanisms = sasl.Of("imap", all.AuthMechanisms);
         var others = SaslMechanisms.WithoutScram(mechanisms);
         var takesPasswords = all.LoginType == LoginType.PlainTextLogin || (canTls && options.Tls != BindingTls.None);
         return new(new BindingEdge(
             options.Name, "imap", options.Endpoints, options.Tls, options.ProxyProtocolFrom,
-            ConnectionTimeout: null, all.PreAuthenticatedConnectionTimeout, places)
+            ConnectionTimeout: null, all.PreAuthenticatedConnectionTimeout, slots)
         {
             Scope = ImapScope,
             Sources = new SourceRules { PerSource = LimitOf(all.MaxConnectionFromSingleIP) },

@@ -47,7 +47,7 @@ internal sealed class EdgeGraph(Connections connections, ConnectionAdmission adm
     /// <summary>Refused connections pass this stage too, because their session sends the refusal.</summary>
     private AskStage<ClientConnection> Admit(BindingEdge binding) => Ask(binding, async connection =>
     {
-        connection.Place = await admission.EnterAsync(connection, binding).ConfigureAwait(false);
+        connection.Slot = await admission.EnterAsync(connection, binding).ConfigureAwait(false);
         connections.Count(connection);
         return null;
     });

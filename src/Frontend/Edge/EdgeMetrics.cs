@@ -134,14 +134,14 @@ internal sealed class EdgeMetrics
 
     public void Held() => _held.Add(1);
 
-    public void Shed(string protocol, bool isStranger, ShedReason why) => _shed.Add(
+    public void Shed(string protocol, bool isGateway, ShedReason why) => _shed.Add(
         1, new KeyValuePair<string, object?>("protocol", protocol),
-        new KeyValuePair<string, object?>("who", isStranger ? "stranger" : "user"),
+        new KeyValuePair<string, object?>("who", isGateway ? "stranger" : "user"),
         new KeyValuePair<string, object?>("why", why == ShedReason.Turn ? "turn" : "commit"));
 
     /// <summary>Adjusts the number of connections that are queued under overload.</summary>
-    public void Waiting(bool isStranger, int change) =>
-        _waiting.Add(change, new KeyValuePair<string, object?>("who", isStranger ? "stranger" : "user"));
+    public void Waiting(bool isGateway, int change) =>
+        _waiting.Add(change, new KeyValuePair<string, object?>("who", isGateway ? "stranger" : "user"));
 
     public void Waited(TimeSpan delay) => _waited.Record(delay.TotalSeconds);
 

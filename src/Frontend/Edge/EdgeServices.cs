@@ -114,7 +114,7 @@ internal sealed class EdgeServices(
     public ShortestRetention Retention => retention;
 
     /// <summary>True while the store is unavailable for both reads and writes.</summary>
-    public bool IsStoreAway => store.IsAway;
+    public bool IsStoreUnavailable => store.IsAway;
 
     public IBodyStore Bodies => store.Bodies;
 

@@ -30,7 +30,7 @@ internal sealed class CertificateWatch : IDisposable
         meters.Create(PrometheusExporter.MeterName).CreateObservableGauge(
             "mailcluster.tls.certificate.expiry", Ends, "s",
             "Expiry time of each certificate in use, in seconds since the Unix epoch, by file.");
-        _timer = time.CreateTimer(_ => Say(), null, TimeSpan.Zero, LookInterval);
+        _timer = time.CreateTimer(_ => LogExpiring(), null, TimeSpan.Zero, LookInterval);
     }
 
     /// <summary>One warning for each certificate that expires soon or has expired.</summary>
@@ -59,7 +59,7 @@ internal sealed class CertificateWatch : IDisposable
         $"the certificate {one.File} {(one.Until > now ? "expires" : "expired")} on {one.Until:yyyy-MM-dd HH:mm} UTC: "
         + $"replace its files, and the node reloads them automatically");
 
-    private void Say()
+    private void LogExpiring()
     {
         try
         {

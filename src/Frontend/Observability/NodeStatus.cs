@@ -53,7 +53,7 @@ internal sealed class NodeStatus(
     /// the node unready: open sessions or mailbox access still work, and refused clients are told to retry.
     /// </summary>
     public IReadOnlyList<string> Shortages =>
-        new[] { resources.Why, overload.Why, cluster?.Outage }.OfType<string>().ToList();
+        new[] { resources.Reason, overload.Reason, cluster?.Outage }.OfType<string>().ToList();
 
     /// <summary>
     /// Warnings for a ready node: unsafe database settings, too few database connections, and expiring certificates.

@@ -58,7 +58,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     public bool IsShort => _why is not null;
 
     /// <summary>Describes the shortage for the log and /health/ready. Null if there is none.</summary>
-    public string? Why => _why;
+    public string? Reason => _why;
 
     public void Dispose() => _timer.Dispose();
 

@@ -63,7 +63,7 @@ internal sealed class SaslOffer : IDisposable
     }
 
     /// <summary>Logs whether NTLM and GSSAPI are offered, if any listener lists them.</summary>
-    public void Say()
+    public void LogOffer()
     {
         foreach (var entry in _system)
         {

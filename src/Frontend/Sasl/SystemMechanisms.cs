@@ -66,17 +66,17 @@ internal static class SystemMechanisms
         var found = ImmutableArray.CreateBuilder<SystemMechanism>();
         if (wanted.Contains(SaslMechanisms.Ntlm))
         {
-            found.Add(FindNtlm(Tell(UsersVariable, options.Accounts.NtlmUserFile)));
+            found.Add(FindNtlm(SetVariable(UsersVariable, options.Accounts.NtlmUserFile)));
         }
 
         if (wanted.Contains(SaslMechanisms.Gssapi))
         {
-            found.Add(FindGssapi(Tell(KeytabVariable, options.Accounts.KerberosKeytabFile)));
+            found.Add(FindGssapi(SetVariable(KeytabVariable, options.Accounts.KerberosKeytabFile)));
         }
 
         if (options.Dav.Enabled && !options.Web.Bindings.IsEmpty)
         {
-            _ = Tell(KeytabVariable, options.Accounts.KerberosKeytabFile);
+            _ = SetVariable(KeytabVariable, options.Accounts.KerberosKeytabFile);
         }
 
         return [.. found.Select(entry => entry with { Protocols = entry.Protocols.RemoveAll(HasNoListener) })];
@@ -89,7 +89,7 @@ internal static class SystemMechanisms
     /// Tests Negotiate for HTTP (RFC 4559 §4.1), after <see cref="Find"/> has run. Returns null without a keytab.
     /// </summary>
     public static SystemMechanism? FindNegotiate(MailClusterOptions options) =>
-        (options.Accounts.KerberosKeytabFile ?? Tell(KeytabVariable, null)) is { } keytab
+        (options.Accounts.KerberosKeytabFile ?? SetVariable(KeytabVariable, null)) is { } keytab
             ? FindKerberos("Negotiate", keytab, [("dav", "HTTP")], "HTTP/HOST", "") : null;
 
     /// <summary>
@@ -101,7 +101,7 @@ internal static class SystemMechanisms
         var users = new NtlmUserFile(
             options.Accounts.NtlmUserFile ?? Environment.GetEnvironmentVariable(UsersVariable)!, copy,
             options.Accounts.RealmMap);
-        Tell(UsersVariable, copy);
+        SetVariable(UsersVariable, copy);
         return users;
     }
 
@@ -126,7 +126,7 @@ internal static class SystemMechanisms
         }
 
         // Allow only NTLMv2 unless the administrator overrides it. Older versions are insecure ([MS-NLMP] §3.1.1.1).
-        Tell("LM_COMPAT_LEVEL", Environment.GetEnvironmentVariable("LM_COMPAT_LEVEL") ?? "5");
+        SetVariable("LM_COMPAT_LEVEL", Environment.GetEnvironmentVariable("LM_COMPAT_LEVEL") ?? "5");
         return Try(SaslPackage.Ntlm, AnyNegotiate) switch
         {
             null => Fault(SaslMechanisms.Ntlm, $"{GssLibrary} is missing (Debian: libgssapi-krb5-2)"),
@@ -203,7 +203,7 @@ internal static class SystemMechanisms
     /// Sets a variable with setenv, because native libraries do not see .NET's copy of the environment. A configured
     /// value overrides the inherited one. Returns the effective value.
     /// </summary>
-    private static string? Tell(string variable, string? value)
+    private static string? SetVariable(string variable, string? value)
     {
         if (value is null)
         {

@@ -14,7 +14,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
 {
     private const FolderAttributes Unreadable = FolderAttributes.NoSelect | FolderAttributes.NonExistent;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     private ImapClient? _client;
@@ -137,7 +137,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             {
                 return await ask(await ConnectAsync(cancellationToken));
             }
-            catch (Exception fault) when (_hasLoggedIn && time.GetElapsedTime(since) < Patience
+            catch (Exception fault) when (_hasLoggedIn && time.GetElapsedTime(since) < Timeout
                 && (IsOfConnection(fault) || fault is AuthenticationException))
             {
                 // Login failures are retried too: a restarting server may accept connections before logins work.

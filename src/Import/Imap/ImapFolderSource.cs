@@ -28,7 +28,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     public uint UidValidity { get; private set; }
 
-    public bool HasPlaces => true;
+    public bool HasUidsOrKeywords => true;
 
     public bool IsRemote => true;
 

@@ -15,7 +15,7 @@ internal sealed class ManageSieveSource(Stream stream, CancellationToken cancell
     /// <summary>Bounds one response, which holds at most one script.</summary>
     private const int ResponseBytesMax = 4 * SieveLimits.ScriptBytes;
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
     private readonly byte[] _buffer = new byte[16 * 1024];
     private int _start;
@@ -27,7 +27,7 @@ internal sealed class ManageSieveSource(Stream stream, CancellationToken cancell
         ImapServer server, string user, string password, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(s_patience);
+        deadline.CancelAfter(s_timeout);
         try
         {
             using var tcp = new TcpClient();

@@ -21,7 +21,8 @@ internal static class CsvUsers
         if (Table.Find(lines) is not { } table)
         {
             var first = Array.FindIndex(lines, static line => !string.IsNullOrWhiteSpace(line));
-            list.Fault(Math.Max(first, 0) + 1, first < 0 ? "the file is empty" : WhyNoHeader(lines[first].Trim()));
+            list.Fault(
+                Math.Max(first, 0) + 1, first < 0 ? "the file is empty" : ExplainMissingHeader(lines[first].Trim()));
             return;
         }
 
@@ -101,7 +102,7 @@ internal static class CsvUsers
 
     private static bool IsAddress(string text) => text.Contains('@') && !text.Trim().Contains(' ');
 
-    private static string WhyNoHeader(string first) => first switch
+    private static string ExplainMissingHeader(string first) => first switch
     {
         ['{' or '[' or '<', ..] => "the file is JSON, XML or HTML; export it as CSV",
         _ when first.StartsWith("dn:", StringComparison.Ordinal) => "the file is LDIF; export it as CSV",

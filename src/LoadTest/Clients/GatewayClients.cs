@@ -13,7 +13,7 @@ internal sealed class GatewayClients(RunContext run, ClientPlan plan, OperationM
     /// <summary>
     /// How long a client waits for a reply, in nanoseconds. This is longer than a server's tarpit delay.
     /// </summary>
-    private const long Patience = 30_000_000_000;
+    private const long Timeout = 30_000_000_000;
 
     private const int Attacks = 7;
 
@@ -41,7 +41,7 @@ internal sealed class GatewayClients(RunContext run, ClientPlan plan, OperationM
     private async Task AttackAsync(long intended, int attack)
     {
         run.Connections++;
-        using var connection = new Connection(run.Loop) { Patience = Patience };
+        using var connection = new Connection(run.Loop) { Timeout = Timeout };
         var target = run.Targets.Next();
         var isPop3 = attack is 1 && target.Pop3 is not null;
         if (!await connection.ConnectAsync((isPop3 ? target.Pop3 : target.Smtp)!, run.StrangeSources.Next()))

@@ -14,7 +14,7 @@ internal sealed class IdleClients(RunContext run, ClientPlan plan, OperationMete
     /// <summary>Nanoseconds between client starts, so that the server's listen backlog does not overflow.</summary>
     private const long Ramp = 500_000;
 
-    private const long Rest = 1_000_000_000;
+    private const long RetryDelay = 1_000_000_000;
     private const long Day = 86_400_000_000_000;
 
     private readonly HashSet<Connection> _open = [];
@@ -52,7 +52,7 @@ internal sealed class IdleClients(RunContext run, ClientPlan plan, OperationMete
         while (!run.IsStopping)
         {
             var begun = run.Loop.Now;
-            var connection = new Connection(run.Loop) { Patience = Day };
+            var connection = new Connection(run.Loop) { Timeout = Day };
             _open.Add(connection);
             run.Connections++;
             meter.Arrive();
@@ -79,7 +79,7 @@ internal sealed class IdleClients(RunContext run, ClientPlan plan, OperationMete
             run.Connections--;
             _open.Remove(connection);
             connection.Dispose();
-            await PauseAsync(pause, Rest);
+            await PauseAsync(pause, RetryDelay);
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class ImapMailbox
     public bool IsGone(uint uid, long since) => _removed.TryGetValue(uid, out var when) && when + Spread < since;
 
     /// <summary>Records the flags. Returns any different flags reported earlier for the same MODSEQ, or null.</summary>
-    public string? Tell(uint uid, ulong modSeq, string flags)
+    public string? RecordFlags(uint uid, ulong modSeq, string flags)
     {
         if (_flags.TryGetValue(uid, out var known) && known.ModSeq >= modSeq)
         {

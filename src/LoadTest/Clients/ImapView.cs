@@ -56,7 +56,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
     public void Find(string response, uint uid) =>
         Check(_uids.Contains(uid) || _uids.Contains(0), response, $"no message has UID {uid}");
 
-    private void Take(string response, int place)
+    private void Take(string response, int index)
     {
         if (Number(response, "UID ") is not { } told)
         {
@@ -64,13 +64,13 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         }
 
         var uid = (uint)told;
-        var known = _uids[place];
+        var known = _uids[index];
         if (known == 0)
         {
-            var before = _uids.Take(place).LastOrDefault(static other => other > 0);
+            var before = _uids.Take(index).LastOrDefault(static other => other > 0);
             Check(uid > before, response, $"the preceding message has UID {before}");
             Check(!mailbox.IsGone(uid, since), response, "the message had been expunged");
-            _uids[place] = uid;
+            _uids[index] = uid;
         }
         else
         {
@@ -81,7 +81,7 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
         {
             Check(_modSeqs.GetValueOrDefault(uid) <= modSeq, response, $"MODSEQ was {_modSeqs.GetValueOrDefault(uid)}");
             _modSeqs[uid] = modSeq;
-            var otherwise = mailbox.Tell(uid, modSeq, flags);
+            var otherwise = mailbox.RecordFlags(uid, modSeq, flags);
             Check(otherwise is null, response, $"another session received the flags ({otherwise})");
         }
     }

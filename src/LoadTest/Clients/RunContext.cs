@@ -11,7 +11,7 @@ namespace MailCluster.LoadTest.Clients;
 /// <summary>The state shared by all clients of a run. Used only on the event loop's thread.</summary>
 internal sealed class RunContext
 {
-    private const int ContradictionsMost = 100;
+    private const int ContradictionsMax = 100;
 
     private long _number;
 
@@ -65,7 +65,7 @@ internal sealed class RunContext
 
     public void Contradict(string text)
     {
-        if (Contradictions.Count < ContradictionsMost)
+        if (Contradictions.Count < ContradictionsMax)
         {
             Contradictions.Add(text);
         }

@@ -29,7 +29,7 @@ public static class LedgerCheck
     /// <summary>The number of mailboxes that are read concurrently.</summary>
     private const int Readers = 8;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Repeats the check while the only findings are missing messages. They may still be in a delivery queue, and not
@@ -40,7 +40,7 @@ public static class LedgerCheck
         string path, CheckWishes wishes, TimeSpan settling, CancellationToken cancellationToken)
     {
         var time = wishes.Time;
-        var least = long.MaxValue;
+        var min = long.MaxValue;
         var came = time.GetTimestamp();
         while (true)
         {
@@ -52,9 +52,9 @@ public static class LedgerCheck
                 return verdict;
             }
 
-            if (verdict.FindingCount < least)
+            if (verdict.FindingCount < min)
             {
-                least = verdict.FindingCount;
+                min = verdict.FindingCount;
                 came = begun;
             }
             else if (time.GetElapsedTime(came) > settling)
@@ -64,7 +64,7 @@ public static class LedgerCheck
 
             // Pause at least as long as the check took, because checking slows a server that is draining its queue.
             var took = time.GetElapsedTime(begun);
-            await Task.Delay(took > Rest ? took : Rest, time, cancellationToken);
+            await Task.Delay(took > RetryDelay ? took : RetryDelay, time, cancellationToken);
         }
     }
 

@@ -7,9 +7,9 @@ namespace MailCluster.LoadTest.Ledgers;
 internal readonly record struct Copy(int User, long Number);
 
 /// <summary>Compares the messages found in the mailboxes with the entries in the ledger.</summary>
-internal sealed class LedgerTally(LedgerContents book, Population users)
+internal sealed class LedgerTally(LedgerContents contents, Population users)
 {
-    private readonly Dictionary<long, int>?[] _found = new Dictionary<long, int>?[book.Users.Length];
+    private readonly Dictionary<long, int>?[] _found = new Dictionary<long, int>?[contents.Users.Length];
     private readonly HashSet<Copy> _changed = [];
     private readonly HashSet<Copy> _inSpool = [];
     private readonly List<Finding> _findings = [];
@@ -36,9 +36,9 @@ internal sealed class LedgerTally(LedgerContents book, Population users)
     public List<Copy> Missing()
     {
         var missing = new List<Copy>();
-        for (var user = 0; user < book.Users.Length; user++)
+        for (var user = 0; user < contents.Users.Length; user++)
         {
-            missing.AddRange((book.Users[user] ?? [])
+            missing.AddRange((contents.Users[user] ?? [])
                 .Where(entry => (entry.Value & (Entry.Acknowledged | Entry.Removing)) == Entry.Acknowledged)
                 .Where(entry => _found[user]?.ContainsKey(entry.Key) != true)
                 .Select(entry => new Copy(user, entry.Key)));
@@ -67,9 +67,9 @@ internal sealed class LedgerTally(LedgerContents book, Population users)
     public LedgerVerdict Judge(string path, List<Copy> missing)
     {
         long copies = 0, found = 0, removed = 0, undecided = 0, unacknowledged = 0;
-        for (var user = 0; user < book.Users.Length; user++)
+        for (var user = 0; user < contents.Users.Length; user++)
         {
-            var noted = book.Users[user] ?? [];
+            var noted = contents.Users[user] ?? [];
             var there = _found[user] ?? [];
             foreach (var (number, entry) in noted)
             {
@@ -103,7 +103,7 @@ internal sealed class LedgerTally(LedgerContents book, Population users)
                 }
 
                 unacknowledged++;
-                if (book.IsAcknowledged(number))
+                if (contents.IsAcknowledged(number))
                 {
                     Add(FindingKind.Stray, user, number, "was acknowledged, but for other recipients");
                 }
@@ -119,14 +119,14 @@ internal sealed class LedgerTally(LedgerContents book, Population users)
         return new LedgerVerdict
         {
             Path = path,
-            Acknowledged = book.Acknowledged,
+            Acknowledged = contents.Acknowledged,
             Copies = copies,
             Removed = removed,
             Found = found,
             InSpool = _inSpool.Count,
             Undecided = undecided,
             Unacknowledged = unacknowledged,
-            RunFinished = book.IsFinished,
+            RunFinished = contents.IsFinished,
             FindingCount = _counts.Values.Sum(),
             Counts = _counts,
             Findings = _findings,
@@ -146,7 +146,7 @@ internal sealed class LedgerTally(LedgerContents book, Population users)
     {
         foreach (var copy in missing.Where(copy => !_inSpool.Contains(copy)))
         {
-            if ((book.Users[copy.User]![copy.Number] & Entry.Seen) != 0)
+            if ((contents.Users[copy.User]![copy.Number] & Entry.Seen) != 0)
             {
                 Add(FindingKind.RemovedUnmarked, copy.User, copy.Number,
                     "was retrieved earlier and is now missing, although no client deleted it");

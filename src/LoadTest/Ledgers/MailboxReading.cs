@@ -6,13 +6,13 @@ namespace MailCluster.LoadTest.Ledgers;
 
 /// <summary>Reads all mailboxes of a ledger's users over POP3, several at a time.</summary>
 internal sealed class MailboxReading(
-    EventLoop loop, Population users, TargetAddresses target, LedgerTally tally, TimeSpan patience, LedgerHead head)
+    EventLoop loop, Population users, TargetAddresses target, LedgerTally tally, TimeSpan timeout, LedgerHead head)
 {
     /// <summary>The number of RETR commands that are pipelined.</summary>
     private const int Ahead = 16;
 
     /// <summary>The delay before retrying a mailbox that could not be read, in nanoseconds.</summary>
-    private const long Rest = 250_000_000;
+    private const long RetryDelay = 250_000_000;
 
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SourcePool _sources = new(new Scenarios.SourcePlan(
@@ -46,15 +46,15 @@ internal sealed class MailboxReading(
                 var begun = loop.Now;
                 while (await ReadAsync(user) is { IsDone: false } outcome)
                 {
-                    if (loop.Now - begun > patience.Ticks * 100)
+                    if (loop.Now - begun > timeout.Ticks * 100)
                     {
                         _ended.TrySetResult(
-                            $"The mailbox of {users.AddressText(user)} could not be read within {patience.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Check that the node is running and accepts this user's password.");
+                            $"The mailbox of {users.AddressText(user)} could not be read within {timeout.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Check that the node is running and accepts this user's password.");
                         return;
                     }
 
                     tally.Forget(user);
-                    await pause.For(Rest);
+                    await pause.For(RetryDelay);
                 }
             }
         }

@@ -36,7 +36,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
     public bool IsTls => _tls is not null;
 
     /// <summary>The timeout of each wait, in nanoseconds.</summary>
-    public long Patience { get; set; } = 60_000_000_000;
+    public long Timeout { get; set; } = 60_000_000_000;
 
     /// <summary>The bytes that have been received and not yet consumed.</summary>
     public ReadOnlySpan<byte> Received => _in is null ? default : _in.AsSpan(_inFrom, _inTo - _inFrom);
@@ -449,7 +449,7 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
 
     private void StartClock()
     {
-        _deadline = _loop.Now + Patience;
+        _deadline = _loop.Now + Timeout;
         if (!IsSet)
         {
             _loop.Wheel.Set(this, _deadline);

@@ -81,7 +81,7 @@ internal sealed class OperationMeter(string name)
         InFlight--;
         FailedCount++;
         Note(outcome);
-        if (outcome.IsTurnedAway && nanoseconds > 0)
+        if (outcome.IsRejected && nanoseconds > 0)
         {
             _secondRefused.Record(nanoseconds);
         }

@@ -42,7 +42,7 @@ internal readonly record struct Outcome(Stage Stage, int Code, ConnectionEnd End
     public bool IsDone => Code == 1;
 
     /// <summary>True if the server rejected the client with a negative greeting or a TLS alert.</summary>
-    public bool IsTurnedAway => this is { Stage: Stage.Greeting, Code: not 0 } or { End: ConnectionEnd.TlsAlert };
+    public bool IsRejected => this is { Stage: Stage.Greeting, Code: not 0 } or { End: ConnectionEnd.TlsAlert };
 
     public static Outcome Refused(Stage stage, int code) => new(stage, code, ConnectionEnd.None);
 

@@ -7,10 +7,10 @@ namespace MailCluster.LoadTest.Measuring;
 internal sealed class ServerWatch : IDisposable
 {
     /// <summary>The servers count as idle when they use less than this share of a core.</summary>
-    private const double RestMax = 0.03;
+    private const double IdleCpuMax = 0.03;
 
     /// <summary>The number of consecutive seconds for which the servers must be idle.</summary>
-    private const int RestSeconds = 2;
+    private const int IdleSeconds = 2;
 
     private readonly List<AdminApi> _nodes = [];
     private readonly List<ProcessGroup> _groups = [];
@@ -76,7 +76,7 @@ internal sealed class ServerWatch : IDisposable
     /// Waits until the servers are idle, if control groups are used. A server may still be delivering queued mail, and
     /// that work is part of the run's cost.
     /// </summary>
-    public async Task RestAsync(TimeProvider time, TimeSpan longest, CancellationToken cancellationToken)
+    public async Task WaitUntilIdleAsync(TimeProvider time, TimeSpan longest, CancellationToken cancellationToken)
     {
         if (_groups.Count == 0)
         {
@@ -87,10 +87,10 @@ internal sealed class ServerWatch : IDisposable
         var begun = time.GetTimestamp();
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), time);
         await ReadAsync(time, cancellationToken);
-        for (var resting = 0; resting < RestSeconds && time.GetElapsedTime(begun) < longest;)
+        for (var idleSeconds = 0; idleSeconds < IdleSeconds && time.GetElapsedTime(begun) < longest;)
         {
             await timer.WaitForNextTickAsync(cancellationToken);
-            resting = (await ReadAsync(time, cancellationToken)).Cores < RestMax ? resting + 1 : 0;
+            idleSeconds = (await ReadAsync(time, cancellationToken)).Cores < IdleCpuMax ? idleSeconds + 1 : 0;
         }
     }
 

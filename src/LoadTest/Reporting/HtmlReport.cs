@@ -181,12 +181,12 @@ public static class HtmlReport
         }
 
         const int row = 22;
-        var most = reasons[0].Count;
+        var max = reasons[0].Count;
         page.Append(CultureInfo.InvariantCulture, $"<svg id=\"errors\" viewBox=\"0 0 1040 {(reasons.Length * row) + 6}\">");
         for (var index = 0; index < reasons.Length; index++)
         {
             var reason = reasons[index];
-            var width = Math.Max(2, reason.Count / (double)most * 560);
+            var width = Math.Max(2, reason.Count / (double)max * 560);
             page.Append(CultureInfo.InvariantCulture,
                 $"<text x=\"350\" y=\"{(index * row) + 16}\" text-anchor=\"end\">{Html.Text($"{reason.Client}: {reason.Reason} at {reason.Stage}")}</text><rect class=\"bar err\" x=\"360\" y=\"{(index * row) + 4}\" width=\"{width:0.#}\" height=\"15\" rx=\"2\"/><text class=\"value\" x=\"{366 + width:0.#}\" y=\"{(index * row) + 16}\">{reason.Count:N0}</text>");
         }

@@ -49,12 +49,12 @@ internal sealed class LineChart
 
         page.Append("</div>");
         var points = series.SelectMany(one => one.Points).Where(point => !double.IsNaN(point.Y)).ToArray();
-        var xMost = Math.Max(
+        var xMax = Math.Max(
             points.Length == 0 ? 1 : points.Max(point => point.X), XMarks?.Max(mark => mark.X) ?? XMost);
-        var yMost = points.Length == 0 ? 1 : Math.Max(points.Max(point => point.Y), 0.001);
+        var yMax = points.Length == 0 ? 1 : Math.Max(points.Max(point => point.Y), 0.001);
         var (low, high, marks) = IsLogarithmic
-            ? Powers(points.Select(point => point.Y).Where(y => y > 0).DefaultIfEmpty(1).Min(), yMost)
-            : Round(yMost);
+            ? Powers(points.Select(point => point.Y).Where(y => y > 0).DefaultIfEmpty(1).Min(), yMax)
+            : Round(yMax);
         page.Append(CultureInfo.InvariantCulture,
             $"<svg id=\"{Id}\" viewBox=\"0 0 {Width} {Height}\" role=\"img\" aria-label=\"{Html.Text(YTitle)}\">");
         foreach (var mark in marks)
@@ -65,30 +65,30 @@ internal sealed class LineChart
             Text(page, Left - 8, y + 4, "end", Number(mark));
         }
 
-        foreach (var (x, text) in XMarks ?? [.. Round(xMost).Marks.Where(mark => mark <= xMost)
+        foreach (var (x, text) in XMarks ?? [.. Round(xMax).Marks.Where(mark => mark <= xMax)
             .Select(mark => (mark, Number(mark)))])
         {
-            Text(page, XOf(x, xMost), Height - Bottom + 16, x < xMost * 0.98 ? "middle" : "end", text);
+            Text(page, XOf(x, xMax), Height - Bottom + 16, x < xMax * 0.98 ? "middle" : "end", text);
         }
 
         Text(page, Width - Right, Height - 4, "end", XTitle);
         Text(page, Left, Top + 2, "start", YTitle);
         foreach (var (at, text) in Events)
         {
-            var x = XOf(Math.Min(at, xMost), xMost);
+            var x = XOf(Math.Min(at, xMax), xMax);
             page.Append(CultureInfo.InvariantCulture,
                 $"<line class=\"event\" x1=\"{x:0.#}\" x2=\"{x:0.#}\" y1=\"{Top}\" y2=\"{Height - Bottom}\"><title>{Html.Text(text)}</title></line>");
         }
 
         foreach (var one in series)
         {
-            DrawSeries(page, one, xMost, low, high);
+            DrawSeries(page, one, xMax, low, high);
         }
 
         page.Append("</svg>");
     }
 
-    private void DrawSeries(StringBuilder page, ChartSeries series, double xMost, double low, double high)
+    private void DrawSeries(StringBuilder page, ChartSeries series, double xMax, double low, double high)
     {
         page.Append(CultureInfo.InvariantCulture, $"<path class=\"series s{series.Style}\" d=\"");
         var group = (series.Points.Count + PointsMax - 1) / PointsMax;
@@ -103,14 +103,14 @@ internal sealed class LineChart
             }
 
             page.Append(CultureInfo.InvariantCulture,
-                $"{(isBroken ? 'M' : 'L')}{XOf(point.X, xMost):0.#} {YOf(point.Y, low, high):0.#}");
+                $"{(isBroken ? 'M' : 'L')}{XOf(point.X, xMax):0.#} {YOf(point.Y, low, high):0.#}");
             isBroken = false;
         }
 
         page.Append(CultureInfo.InvariantCulture, $"\"><title>{Html.Text(series.Name)}</title></path>");
     }
 
-    private static double XOf(double x, double most) => Left + (x / most * (Width - Left - Right));
+    private static double XOf(double x, double max) => Left + (x / max * (Width - Left - Right));
 
     private double YOf(double y, double low, double high)
     {
@@ -120,18 +120,18 @@ internal sealed class LineChart
         return Height - Bottom - (share * (Height - Top - Bottom - 12));
     }
 
-    private static (double Low, double High, double[] Marks) Round(double most)
+    private static (double Low, double High, double[] Marks) Round(double max)
     {
-        var unit = Math.Pow(10, Math.Floor(Math.Log10(most / 4)));
-        var step = new[] { 1.0, 2, 5, 10 }.Select(times => times * unit).First(step => most / step <= 5);
-        var count = (int)Math.Ceiling(most / step);
+        var unit = Math.Pow(10, Math.Floor(Math.Log10(max / 4)));
+        var step = new[] { 1.0, 2, 5, 10 }.Select(times => times * unit).First(step => max / step <= 5);
+        var count = (int)Math.Ceiling(max / step);
         return (0, count * step, [.. Enumerable.Range(0, count + 1).Select(index => index * step)]);
     }
 
-    private static (double Low, double High, double[] Marks) Powers(double least, double most)
+    private static (double Low, double High, double[] Marks) Powers(double min, double max)
     {
-        var from = (int)Math.Floor(Math.Log10(least));
-        var to = Math.Max(from + 1, (int)Math.Ceiling(Math.Log10(most)));
+        var from = (int)Math.Floor(Math.Log10(min));
+        var to = Math.Max(from + 1, (int)Math.Ceiling(Math.Log10(max)));
         return (Math.Pow(10, from), Math.Pow(10, to),
             [.. Enumerable.Range(from, to - from + 1).Select(power => Math.Pow(10, power))]);
     }

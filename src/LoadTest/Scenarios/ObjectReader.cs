@@ -21,7 +21,7 @@ internal sealed class ObjectReader
         _faults = faults;
         if (element.ValueKind != JsonValueKind.Object)
         {
-            Fault("", $"must be an object in braces, not {Say(element)}");
+            Fault("", $"must be an object in braces, not {Describe(element)}");
             return;
         }
 
@@ -50,7 +50,7 @@ internal sealed class ObjectReader
 
         if (element.ValueKind != JsonValueKind.Array)
         {
-            Fault(key, $"must be a list in brackets, not {Say(element)}");
+            Fault(key, $"must be a list in brackets, not {Describe(element)}");
             yield break;
         }
 
@@ -75,7 +75,7 @@ internal sealed class ObjectReader
             var numbers = row.ValueKind == JsonValueKind.Array ? row.EnumerateArray().ToArray() : [];
             if (numbers.Length != 2 || numbers.Any(number => number.ValueKind != JsonValueKind.Number))
             {
-                Fault(key, $"each row must be two numbers, such as [1024, 0.5], not {Say(row)}");
+                Fault(key, $"each row must be two numbers, such as [1024, 0.5], not {Describe(row)}");
                 yield break;
             }
 
@@ -100,31 +100,31 @@ internal sealed class ObjectReader
             return text;
         }
 
-        Fault(key, $"must be a non-empty string, not {Say(element)}");
+        Fault(key, $"must be a non-empty string, not {Describe(element)}");
         return otherwise;
     }
 
-    public double Number(string key, double otherwise, double least, double most)
+    public double Number(string key, double otherwise, double min, double max)
     {
         if (Find(key) is not { } element)
         {
             return otherwise;
         }
 
-        if (element.ValueKind == JsonValueKind.Number && element.GetDouble() is var number && number >= least
-            && number <= most)
+        if (element.ValueKind == JsonValueKind.Number && element.GetDouble() is var number && number >= min
+            && number <= max)
         {
             return number;
         }
 
         Fault(key, string.Create(
-            CultureInfo.InvariantCulture, $"must be a number from {least} to {most}, not {Say(element)}"));
+            CultureInfo.InvariantCulture, $"must be a number from {min} to {max}, not {Describe(element)}"));
         return otherwise;
     }
 
-    public int Whole(string key, int otherwise, int least, int most)
+    public int Whole(string key, int otherwise, int min, int max)
     {
-        var number = Number(key, otherwise, least, most);
+        var number = Number(key, otherwise, min, max);
         if (number != Math.Floor(number))
         {
             Fault(key, "must be a whole number");
@@ -145,7 +145,7 @@ internal sealed class ObjectReader
             return element.GetBoolean();
         }
 
-        Fault(key, $"must be true or false, not {Say(element)}");
+        Fault(key, $"must be true or false, not {Describe(element)}");
         return otherwise;
     }
 
@@ -186,7 +186,8 @@ internal sealed class ObjectReader
             return duration;
         }
 
-        Fault(key, $"must be a duration from 1ms to 24h, such as \"90s\", \"2m\" or \"500ms\", not {Say(element)}");
+        Fault(
+            key, $"must be a duration from 1ms to 24h, such as \"90s\", \"2m\" or \"500ms\", not {Describe(element)}");
         return otherwise ?? TimeSpan.FromSeconds(1);
     }
 
@@ -240,7 +241,7 @@ internal sealed class ObjectReader
     private string Path(string key) => key.Length == 0 ? _path.Length == 0 ? "The scenario" : _path
         : _path.Length == 0 ? key : $"{_path}.{key}";
 
-    private static string Say(JsonElement element)
+    private static string Describe(JsonElement element)
     {
         var text = element.GetRawText();
         return text.Length <= 40 ? text : $"{text[..40]}...";

@@ -10,7 +10,7 @@ internal static class Preflight
     /// <summary>Descriptors reserved for files, the runtime and metrics requests.</summary>
     private const int OtherDescriptors = 100;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <param name="hasToken">True if an admin API token is available.</param>
     public static async Task CheckAsync(Scenario scenario, bool hasToken, CancellationToken cancellationToken)
@@ -21,12 +21,12 @@ internal static class Preflight
         AddSources(scenario, faults);
         if (faults.Count == 0)
         {
-            foreach (var (name, place) in scenario.Targets.SelectMany(Places).Distinct())
+            foreach (var (name, endpoint) in scenario.Targets.SelectMany(Endpoints).Distinct())
             {
-                if (await RefusalAsync(place, cancellationToken) is { } refusal)
+                if (await RefusalAsync(endpoint, cancellationToken) is { } refusal)
                 {
                     faults.Add(
-                        $"{name} at {place}: {refusal}. Start the server (./run.sh), or correct the address in the scenario's \"targets\".");
+                        $"{name} at {endpoint}: {refusal}. Start the server (./run.sh), or correct the address in the scenario's \"targets\".");
                 }
             }
         }
@@ -96,10 +96,10 @@ internal static class Preflight
             .Where(client => client.Count == 0)
             .Sum(client => Math.Min(client.InFlightMax, client.Arrivals!.RateMax * 2));
         var descriptors = permanent + passing + OtherDescriptors;
-        if (Descriptors() is { } most && descriptors > most)
+        if (Descriptors() is { } max && descriptors > max)
         {
             faults.Add(string.Create(CultureInfo.InvariantCulture,
-                $"The scenario needs about {descriptors} open files at once, but only {most} are allowed. Raise the limit (ulimit -n {descriptors * 2}), or use fewer clients."));
+                $"The scenario needs about {descriptors} open files at once, but only {max} are allowed. Raise the limit (ulimit -n {descriptors * 2}), or use fewer clients."));
         }
 
         var tuples = Math.Max(1, scenario.Sources.Addresses) * (long)Math.Max(1, scenario.Targets.Length);
@@ -133,7 +133,7 @@ internal static class Preflight
             return;
         }
 
-        var far = scenario.Targets.SelectMany(Places).Select(service => service.Place.Address)
+        var far = scenario.Targets.SelectMany(Endpoints).Select(service => service.Place.Address)
             .FirstOrDefault(address => !IPAddress.IsLoopback(address));
         if (IPAddress.IsLoopback(first) && far is not null)
         {
@@ -142,21 +142,21 @@ internal static class Preflight
         }
     }
 
-    private static IEnumerable<(string Name, IPEndPoint Place)> Places(Target target) =>
+    private static IEnumerable<(string Name, IPEndPoint Place)> Endpoints(Target target) =>
         new (string Name, IPEndPoint? Place)[]
         {
             ("smtp", target.Smtp), ("submission", target.Submission), ("submissions", target.Submissions),
             ("pop3", target.Pop3), ("pop3s", target.Pop3s), ("imap", target.Imap), ("imaps", target.Imaps),
         }.Where(service => service.Place is not null).Select(service => (service.Name, service.Place!));
 
-    private static async Task<string?> RefusalAsync(IPEndPoint place, CancellationToken cancellationToken)
+    private static async Task<string?> RefusalAsync(IPEndPoint endpoint, CancellationToken cancellationToken)
     {
-        using var socket = new Socket(place.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(Patience);
+        deadline.CancelAfter(Timeout);
         try
         {
-            await socket.ConnectAsync(place, deadline.Token);
+            await socket.ConnectAsync(endpoint, deadline.Token);
             return null;
         }
         catch (SocketException exception)
@@ -178,7 +178,7 @@ internal static class Preflight
             ? File.ReadLines(limits).FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))
             : null;
         return line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
-            && long.TryParse(soft, CultureInfo.InvariantCulture, out var most) ? most : null;
+            && long.TryParse(soft, CultureInfo.InvariantCulture, out var max) ? max : null;
     }
 
     private static long? Ports()

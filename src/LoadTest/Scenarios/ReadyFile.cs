@@ -18,7 +18,7 @@ internal sealed record ReadyFile(int ProcessId, Target Target)
             {
                 var endpoints = listener.Value.EnumerateArray().Select(place => IPEndPoint.Parse(place.GetString()!));
                 // Prefer IPv4, because the source addresses are IPv4.
-                places[listener.Name] = endpoints.OrderBy(place => place.AddressFamily).First();
+                places[listener.Name] = endpoints.OrderBy(endpoint => endpoint.AddressFamily).First();
             }
 
             var http = places.GetValueOrDefault("http");

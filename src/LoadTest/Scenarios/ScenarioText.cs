@@ -17,7 +17,7 @@ public static class ScenarioText
         yield return $"It runs for {DurationText.Say(scenario.Duration)}, with the seed {scenario.Seed}.";
         foreach (var target in scenario.Targets)
         {
-            yield return $"Target: {Say(target)}.";
+            yield return $"Target: {Describe(target)}.";
         }
 
         var users = scenario.Users;
@@ -33,10 +33,10 @@ public static class ScenarioText
                 $"A PROXY v2 header names one of {scenario.Sources.Proxied:N0} client addresses. The server must accept PROXY headers from the generator.");
         }
 
-        yield return $"Sizes: {Say(scenario.Sizes)}";
+        yield return $"Sizes: {Describe(scenario.Sizes)}";
         foreach (var client in scenario.Clients)
         {
-            yield return $"- {client.Name}: {Say(client, scenario)}";
+            yield return $"- {client.Name}: {Describe(client, scenario)}";
         }
 
         foreach (var advice in Advice(scenario))
@@ -69,21 +69,21 @@ public static class ScenarioText
         }
     }
 
-    private static string Say(Target target) => string.Join(", ", new (string Name, object? Place)[]
+    private static string Describe(Target target) => string.Join(", ", new (string Name, object? Place)[]
     {
         ("SMTP", target.Smtp), ("submission", target.Submission), ("submission with TLS", target.Submissions),
         ("POP3", target.Pop3), ("POP3 with TLS", target.Pop3s),
         ("IMAP", target.Imap), ("IMAP with TLS", target.Imaps), ("admin", target.Admin),
     }.Where(service => service.Place is not null).Select(service => $"{service.Name} {service.Place}"));
 
-    private static string Say(SizePlan sizes)
+    private static string Describe(SizePlan sizes)
     {
         var mean = new SizeDistribution(sizes).Mean;
         return Invariant(
             $"{sizes.Bins.Length} bins up to {sizes.Bins[^1].UpTo:N0} bytes, {mean:N0} on average; source: {sizes.Source}.");
     }
 
-    private static string Say(ClientPlan client, Scenario scenario)
+    private static string Describe(ClientPlan client, Scenario scenario)
     {
         var tls = client.Tls switch
         {
@@ -97,13 +97,13 @@ public static class ScenarioText
                 $"{client.Count:N0} {(client.IdlesInPop3 ? "POP3" : "SMTP")} connections that stay idle after the greeting."),
             ClientKind.Slow => Invariant(
                 $"{client.Count:N0} senders that send a message body at {client.OctetsPerSecond:0.#} bytes per second and never finish it."),
-            ClientKind.Hostile => $"attackers, {Say(client.Arrivals!)}.",
+            ClientKind.Hostile => $"attackers, {Describe(client.Arrivals!)}.",
             ClientKind.Pop3 => Invariant(
-                $"POP3 users, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them deleted, {client.Abandon * 100:0.#} % of the sessions end without QUIT."),
+                $"POP3 users, {Describe(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them deleted, {client.Abandon * 100:0.#} % of the sessions end without QUIT."),
             ClientKind.Imap => Invariant(
-                $"IMAP users, {Say(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them moved, and {client.Commands} other commands."),
+                $"IMAP users, {Describe(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them moved, and {client.Commands} other commands."),
             _ => Invariant(
-                $"{(client.Kind == ClientKind.Inbound ? "inbound mail" : "authenticated submission")}, {Say(client.Arrivals!)}, {Use(client)}, {tls}, 1 to {client.RecipientsMax} recipients, {new SizeDistribution(client.Sizes ?? scenario.Sizes).Mean:N0} bytes on average."),
+                $"{(client.Kind == ClientKind.Inbound ? "inbound mail" : "authenticated submission")}, {Describe(client.Arrivals!)}, {Use(client)}, {tls}, 1 to {client.RecipientsMax} recipients, {new SizeDistribution(client.Sizes ?? scenario.Sizes).Mean:N0} bytes on average."),
         };
     }
 
@@ -111,7 +111,7 @@ public static class ScenarioText
         ? "one connection per message"
         : Invariant($"over {client.Count:N0} persistent connections{(client.Pipelines ? ", pipelined" : "")}");
 
-    private static string Say(ArrivalPlan plan)
+    private static string Describe(ArrivalPlan plan)
     {
         var rates = plan.Steps.Length == 1
             ? Invariant($"{plan.Steps[0].Rate:0.###} per second")

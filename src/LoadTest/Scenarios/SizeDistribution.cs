@@ -16,7 +16,7 @@ internal sealed class SizeDistribution
         {
             before += _bins[index].Weight / sum;
             _until[index] = before;
-            Mean += _bins[index].Weight / sum * (LeastOf(index) + _bins[index].UpTo) / 2;
+            Mean += _bins[index].Weight / sum * (MinOf(index) + _bins[index].UpTo) / 2;
         }
     }
 
@@ -27,9 +27,9 @@ internal sealed class SizeDistribution
     {
         var index = Array.BinarySearch(_until, random.NextDouble());
         index = Math.Min(index < 0 ? ~index : index + 1, _bins.Length - 1);
-        return random.Next(LeastOf(index), _bins[index].UpTo + 1);
+        return random.Next(MinOf(index), _bins[index].UpTo + 1);
     }
 
     /// <summary>Returns a bin's smallest size. A histogram with a single bin means exactly that size.</summary>
-    private int LeastOf(int index) => _bins.Length == 1 ? _bins[0].UpTo : index == 0 ? 1 : _bins[index - 1].UpTo + 1;
+    private int MinOf(int index) => _bins.Length == 1 ? _bins[0].UpTo : index == 0 ? 1 : _bins[index - 1].UpTo + 1;
 }

@@ -12,7 +12,7 @@ internal sealed class SinkPop3(Connection connection)
     {
         using (connection)
         {
-            connection.Patience = Day;
+            connection.Timeout = Day;
             connection.Write("+OK sink\r\n"u8);
             await connection.FlushAsync();
             while (await connection.FillAsync())

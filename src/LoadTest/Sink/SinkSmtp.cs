@@ -19,7 +19,7 @@ internal sealed class SinkSmtp(Connection connection)
     {
         using (connection)
         {
-            connection.Patience = Day;
+            connection.Timeout = Day;
             connection.Write("220 sink ESMTP\r\n"u8);
             await connection.FlushAsync();
             while (await connection.FillAsync())

@@ -45,7 +45,7 @@ internal sealed class SurrogateMaildrops(IMailStore store)
         {
             try
             {
-                difference = await ReckonAsync(entry, cancellationToken);
+                difference = await MeasureAsync(entry, cancellationToken);
             }
             catch (StoreUnavailableException failure) when (failure.IsBodyLost())
             {
@@ -67,7 +67,7 @@ internal sealed class SurrogateMaildrops(IMailStore store)
         };
     }
 
-    private async ValueTask<Difference> ReckonAsync(MessageEntry entry, CancellationToken cancellationToken)
+    private async ValueTask<Difference> MeasureAsync(MessageEntry entry, CancellationToken cancellationToken)
     {
         var stored = await StoredHeader.ReadAsync(store.Bodies, entry.Body, cancellationToken);
         var shown = AsciiHeader.Of(stored).Length;

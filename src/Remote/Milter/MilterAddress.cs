@@ -17,22 +17,22 @@ public sealed class MilterAddress
 
     private readonly string _text;
 
-    private MilterAddress(string text, EndPoint place) => (_text, Place) = (text, place);
+    private MilterAddress(string text, EndPoint endpoint) => (_text, Endpoint) = (text, endpoint);
 
-    internal EndPoint Place { get; }
+    internal EndPoint Endpoint { get; }
 
     public static bool TryParse(string text, [NotNullWhen(true)] out MilterAddress? address)
     {
         ArgumentNullException.ThrowIfNull(text);
         var colon = text.IndexOf(':', StringComparison.Ordinal);
         var rest = text[(colon + 1)..];
-        EndPoint? place = text[..Math.Max(colon, 0)] switch
+        EndPoint? endpoint = text[..Math.Max(colon, 0)] switch
         {
             "unix" or "local" => PathOf(rest),
             "inet" or "inet6" => rest.Split('@') is [var port, var host] ? HostOf(host, port) : HostOf(rest),
             _ => HostOf(text),
         };
-        address = place is null ? null : new(text, place);
+        address = endpoint is null ? null : new(text, endpoint);
         return address is not null;
     }
 
@@ -40,15 +40,15 @@ public sealed class MilterAddress
 
     internal async ValueTask<Socket> ConnectAsync(CancellationToken cancellationToken)
     {
-        var socket = Place switch
+        var socket = Endpoint switch
         {
             UnixDomainSocketEndPoint => new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified),
-            IPEndPoint => new Socket(Place.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true },
+            IPEndPoint => new Socket(Endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true },
             _ => new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true },
         };
         try
         {
-            await socket.ConnectAsync(Place, cancellationToken).ConfigureAwait(false);
+            await socket.ConnectAsync(Endpoint, cancellationToken).ConfigureAwait(false);
             return socket;
         }
         catch

@@ -74,7 +74,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
             var verdict = await conversation.RunAsync().ConfigureAwait(false);
             var isGoingOn = conversation.IsOpenEnded && agreement.KnowsNextClient;
             channel.Write(isGoingOn ? MilterCommand.NextClient : MilterCommand.Quit, []);
-            isKept = await SaidAsync(channel, clock).ConfigureAwait(false) && isGoingOn && Keep(channel, agreement);
+            isKept = await TrySendAsync(channel, clock).ConfigureAwait(false) && isGoingOn && Keep(channel, agreement);
             return verdict;
         }
         finally
@@ -110,7 +110,7 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
     }
 
     /// <summary>Sends the final command and returns false if that fails. The verdict is valid either way.</summary>
-    private static async ValueTask<bool> SaidAsync(MilterChannel channel, MilterTime clock)
+    private static async ValueTask<bool> TrySendAsync(MilterChannel channel, MilterTime clock)
     {
         try
         {

@@ -56,7 +56,7 @@ internal sealed class MilterConversation(
             ("_", $"{name} [{address}]"), ("{client_name}", name), ("{client_addr}", address.ToString()),
             ("{client_port}", port), ("{client_ptr}", message.ClientName.Reverse ?? "unknown"),
             ("{client_resolve}", resolve));
-        var verdict = await TellAsync(
+        var verdict = await SendCommandAsync(
             MilterCommand.Connect, ClientContent(address), MilterSteps.WithoutConnect, MilterSteps.SilentAtConnect)
             .ConfigureAwait(false);
         if (verdict is not null)
@@ -66,7 +66,7 @@ internal sealed class MilterConversation(
 
         WriteMacros(
             MilterCommand.Helo, ("{tls_version}", message.TlsVersion), ("{cipher}", message.Cipher));
-        return await TellAsync(
+        return await SendCommandAsync(
             MilterCommand.Helo, Texts(message.Helo), MilterSteps.WithoutHelo, MilterSteps.SilentAtHelo)
             .ConfigureAwait(false);
     }
@@ -83,21 +83,21 @@ internal sealed class MilterConversation(
     {
         WriteMacros(MilterCommand.Mail, ("i", message.QueueId), ("{auth_type}", message.Mechanism),
             ("{auth_authen}", message.User), ("{mail_addr}", message.Sender));
-        var verdict = await TellAsync(
+        var verdict = await SendCommandAsync(
             MilterCommand.Mail, Texts($"<{message.Sender}>"), MilterSteps.WithoutMail, MilterSteps.SilentAtMail)
             .ConfigureAwait(false);
-        for (var place = 0; verdict is null && place < message.Recipients.Length; place++)
+        for (var index = 0; verdict is null && index < message.Recipients.Length; index++)
         {
-            var recipient = message.Recipients[place];
+            var recipient = message.Recipients[index];
             WriteMacros(MilterCommand.Recipient, ("{rcpt_addr}", recipient));
-            verdict = await TellAsync(
+            verdict = await SendCommandAsync(
                 MilterCommand.Recipient, Texts($"<{recipient}>"), MilterSteps.WithoutRecipients,
                 MilterSteps.SilentAtRecipient).ConfigureAwait(false);
 
             // Only one SMTP reply is left for all recipients. A rejected recipient is dropped and the others get the
             // message. A deferral applies to all, because the client cannot retry just that recipient.
             if (verdict is MilterVerdict.Refuse { Reply.Code: >= 500 } refuse
-                && _edits.Refuse(place, refuse.Reply) < message.Recipients.Length)
+                && _edits.Refuse(index, refuse.Reply) < message.Recipients.Length)
             {
                 verdict = null;
             }
@@ -109,7 +109,7 @@ internal sealed class MilterConversation(
         }
 
         WriteMacros(MilterCommand.Data, ("i", message.QueueId));
-        return await TellAsync(MilterCommand.Data, default, MilterSteps.WithoutData, MilterSteps.SilentAtData)
+        return await SendCommandAsync(MilterCommand.Data, default, MilterSteps.WithoutData, MilterSteps.SilentAtData)
             .ConfigureAwait(false);
     }
 
@@ -123,7 +123,7 @@ internal sealed class MilterConversation(
                 continue;
             }
 
-            var verdict = await TellAsync(
+            var verdict = await SendCommandAsync(
                 MilterCommand.Header, content.WrittenMemory, MilterSteps.WithoutHeaders, MilterSteps.SilentAtHeader)
                 .ConfigureAwait(false);
             if (verdict is not null)
@@ -132,7 +132,7 @@ internal sealed class MilterConversation(
             }
         }
 
-        return await TellAsync(
+        return await SendCommandAsync(
             MilterCommand.EndOfHeader, default, MilterSteps.WithoutEndOfHeader, MilterSteps.SilentAtEndOfHeader)
             .ConfigureAwait(false);
     }
@@ -191,7 +191,7 @@ internal sealed class MilterConversation(
                 }
 
                 offset += count;
-                var verdict = await TellAsync(
+                var verdict = await SendCommandAsync(
                     MilterCommand.Body, piece.AsMemory(0, count), MilterSteps.None, MilterSteps.SilentAtBody)
                     .ConfigureAwait(false);
                 if (verdict is not null)
@@ -245,7 +245,7 @@ internal sealed class MilterConversation(
     }
 
     /// <summary>Sends a command. Returns the milter's verdict, or null if it wants to continue.</summary>
-    private async ValueTask<MilterVerdict?> TellAsync(
+    private async ValueTask<MilterVerdict?> SendCommandAsync(
         MilterCommand command, ReadOnlyMemory<byte> content, MilterSteps unwanted, MilterSteps silent)
     {
         if (agreement.Has(unwanted))

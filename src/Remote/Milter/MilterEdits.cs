@@ -24,9 +24,9 @@ internal sealed class MilterEdits
     private bool _isQuarantined;
 
     /// <returns>The number of recipients rejected so far.</returns>
-    public int Refuse(int place, SmtpReply reply)
+    public int Refuse(int index, SmtpReply reply)
     {
-        _refusedRecipients.Add(new(place, reply));
+        _refusedRecipients.Add(new(index, reply));
         return _refusedRecipients.Count;
     }
 

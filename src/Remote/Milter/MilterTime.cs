@@ -37,9 +37,9 @@ internal sealed class MilterTime : IDisposable
         _over.Dispose();
     }
 
-    private void Give(TimeSpan most)
+    private void Give(TimeSpan max)
     {
         var left = _whole - _time.GetElapsedTime(_started);
-        _over.CancelAfter(left <= TimeSpan.Zero ? TimeSpan.Zero : left < most ? left : most);
+        _over.CancelAfter(left <= TimeSpan.Zero ? TimeSpan.Zero : left < max ? left : max);
     }
 }

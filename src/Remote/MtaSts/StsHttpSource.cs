@@ -27,10 +27,10 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
         using var client = new HttpClient(Handler()) { Timeout = Timeout.InfiniteTimeSpan };
         try
         {
-            var place = new UriBuilder(
+            var url = new UriBuilder(
                 Uri.UriSchemeHttps, "mta-sts." + domain, options.Port, "/.well-known/mta-sts.txt").Uri;
             using var response = await client.GetAsync(
-                place, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
+                url, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
             var type = response.Content.Headers.ContentType?.MediaType;
             return response.StatusCode == HttpStatusCode.OK
                 && string.Equals(type, "text/plain", StringComparison.OrdinalIgnoreCase)

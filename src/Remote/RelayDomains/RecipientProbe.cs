@@ -129,7 +129,7 @@ internal sealed class RecipientProbe(
     private static async Task<ProbeAnswer> AskAsync(RemoteConnection connection, RemoteHost host, string address)
     {
         var isUtf8 = !Ascii.IsValid(address);
-        if (isUtf8 && !connection.Abilities.Offers(HostExtensions.SmtpUtf8))
+        if (isUtf8 && !connection.Capabilities.Offers(HostExtensions.SmtpUtf8))
         {
             return new(ProbeResult.Unknown, $"{host.Name} does not support UTF-8 addresses");
         }
@@ -138,14 +138,14 @@ internal sealed class RecipientProbe(
         ClientCommands.WriteMail(
             connection.Output,
             new ClientEnvelope("", [recipient], 0, SmtpBodyKind.SevenBit, isUtf8, false, ReturnedPart.Unsaid, null),
-            connection.Abilities);
+            connection.Capabilities);
         var reply = await ExchangeAsync(connection);
         if (reply.Code is 0 or >= 300)
         {
             return Answer(ProbeResult.Unreachable, host, reply);
         }
 
-        ClientCommands.WriteRecipient(connection.Output, recipient, connection.Abilities, isUtf8);
+        ClientCommands.WriteRecipient(connection.Output, recipient, connection.Capabilities, isUtf8);
         reply = await ExchangeAsync(connection);
         return Answer(reply.Code == 0 ? ProbeResult.Deferred : ResultOf(reply), host, reply);
     }
@@ -177,7 +177,7 @@ internal sealed class RecipientProbe(
                     : Answer(ProbeResult.Unreachable, host, fault.Reply);
             }
 
-            greeted?.Invoke(connection.Abilities.Name);
+            greeted?.Invoke(connection.Capabilities.Name);
             var answer = await AskAsync(connection, host, address);
             await connection.QuitAsync(_options.Times.Quit);
             return answer;

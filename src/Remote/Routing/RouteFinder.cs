@@ -99,12 +99,12 @@ public sealed class RouteFinder(
 
         var usable = others.Where(static pair => !pair.Host.InOrder.IsEmpty).ToImmutableArray();
         return usable.IsEmpty
-            ? WhyNone(domain, isImplicit, [.. others.Select(static pair => pair.Host)])
+            ? ExplainNoRoute(domain, isImplicit, [.. others.Select(static pair => pair.Host)])
             : await _demands.ApplyAsync(domain, answer,
                 [.. usable.Select(static pair => (pair.Exchanger.Host, pair.Host))], cancellationToken);
     }
 
-    private static RouteAnswer WhyNone(string domain, bool isImplicit, ImmutableArray<HostAddresses> hosts) =>
+    private static RouteAnswer ExplainNoRoute(string domain, bool isImplicit, ImmutableArray<HostAddresses> hosts) =>
         hosts.Any(static host => host.Status == DnsStatus.Unavailable) ? RouteReplies.NoAnswer(domain)
         : hosts.FirstOrDefault(static host => host.LeftOut is not null) is { } special
             ? RouteReplies.Special(domain, special.LeftOut!)

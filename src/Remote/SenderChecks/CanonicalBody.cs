@@ -23,8 +23,8 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
     private int _pendingLength;
     private long _octets;
     private long _emptyLines;
-    private bool _isBehindCr;
-    private bool _isBehindBlank;
+    private bool _isAfterCr;
+    private bool _isAfterSpace;
     private bool _hasText;
 
     public void Add(ReadOnlySpan<byte> octets)
@@ -32,9 +32,9 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
         while (!octets.IsEmpty)
         {
             var octet = octets[0];
-            if (_isBehindCr)
+            if (_isAfterCr)
             {
-                _isBehindCr = false;
+                _isAfterCr = false;
                 if (octet != (byte)'\n')
                 {
                     PutText("\r"u8);
@@ -45,13 +45,13 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
             switch (octet)
             {
                 case (byte)'\r':
-                    _isBehindCr = true;
+                    _isAfterCr = true;
                     break;
                 case (byte)'\n':
                     EndLine();
                     break;
                 case (byte)' ' or (byte)'\t' when isRelaxed:
-                    _isBehindBlank = true;
+                    _isAfterSpace = true;
                     break;
                 default:
                     length = octets.IndexOfAny(isRelaxed ? LineEndsAndBlanks : LineEnds);
@@ -70,7 +70,7 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
     /// </summary>
     public IEnumerable<(BodyScope Scope, BodyHash Hash)> End()
     {
-        if (_isBehindCr)
+        if (_isAfterCr)
         {
             PutText("\r"u8);
         }
@@ -100,10 +100,10 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
             Put("\r\n"u8);
         }
 
-        if (_isBehindBlank)
+        if (_isAfterSpace)
         {
             Put(" "u8);
-            _isBehindBlank = false;
+            _isAfterSpace = false;
         }
 
         Put(text);
@@ -112,7 +112,7 @@ internal sealed class CanonicalBody(bool isRelaxed, IEnumerable<BodyScope> scope
 
     private void EndLine()
     {
-        _isBehindBlank = false;
+        _isAfterSpace = false;
         if (_hasText)
         {
             Put("\r\n"u8);

@@ -269,8 +269,8 @@ internal sealed class LineNormalizer(IReadOnlySet<int> entitiesToEncode, bool is
     /// <summary>Steps back to the first byte of a UTF-8 character.</summary>
     private static int CharacterStart(ReadOnlySpan<byte> line, int at)
     {
-        var least = at - 3;
-        while (at > least && (line[at] & 0xC0) == 0x80)
+        var min = at - 3;
+        while (at > min && (line[at] & 0xC0) == 0x80)
         {
             at--;
         }

@@ -9,7 +9,7 @@ namespace MailCluster.Remote.Smtp;
 
 /// <summary>Opens a connection and prepares it for MAIL: TCP connect, greeting, EHLO, TLS and AUTH.</summary>
 internal sealed class ConnectionOpener(
-    SmtpClientOptions options, ConnectionSlots places, RemoteMetrics metrics, TimeProvider clock)
+    SmtpClientOptions options, ConnectionSlots slots, RemoteMetrics metrics, TimeProvider clock)
 {
     /// <summary>Data after the STARTTLS reply may have been injected, so the connection is abandoned.</summary>
     private static readonly HostFault InputBeforeTls = new(
@@ -69,7 +69,7 @@ internal sealed class ConnectionOpener(
             return (null, HostFault.NoNetwork);
         }
 
-        places.Watch(connection);
+        slots.Watch(connection);
         HostFault? fault;
         await using (cancellationToken.UnsafeRegister(
             static connection => ((RemoteConnection)connection!).End(null), connection).ConfigureAwait(false))
@@ -80,13 +80,13 @@ internal sealed class ConnectionOpener(
 
         if (fault is null && !connection.IsCancelled)
         {
-            connection.Rest();
+            connection.ClearTimeout();
             connection.IsUsable = true;
             metrics.Opened(connection.IsEncrypted, clock.GetElapsedTime(began));
             return (connection, null);
         }
 
-        places.Close(connection);
+        slots.Close(connection);
         cancellationToken.ThrowIfCancellationRequested();
         metrics.Failed(fault!.Reason);
         return (null, fault);
@@ -162,15 +162,15 @@ internal sealed class ConnectionOpener(
             return new HostFault(HostFailure.Greeting, opening.Refusal);
         }
 
-        connection.Abilities = opening.Abilities!;
-        connection.Peer = PeerOf(connection.Abilities);
-        return _ownNames.Contains(connection.Abilities.Name) ? HostFault.Loop : null;
+        connection.Capabilities = opening.Abilities!;
+        connection.Peer = PeerOf(connection.Capabilities);
+        return _ownNames.Contains(connection.Capabilities.Name) ? HostFault.Loop : null;
     }
 
     /// <summary>Starts TLS and repeats EHLO, because the plaintext reply cannot be trusted (RFC 3207 §4).</summary>
     private async ValueTask<HostFault?> StartTlsAsync(RemoteConnection connection, RemoteHost host, bool isDemanded)
     {
-        if (!connection.Abilities.Offers(HostExtensions.StartTls))
+        if (!connection.Capabilities.Offers(HostExtensions.StartTls))
         {
             return isDemanded ? HostFault.NoTls : null;
         }
@@ -226,7 +226,7 @@ internal sealed class ConnectionOpener(
         // A route with Tls: None is the operator's decision to send the password in plaintext (RFC 4954 §4).
         var mayShowPassword = connection.IsEncrypted || connection.Key.Tls is TlsDemand.Never;
         var fault = ClientLogin.Begin(
-            login, connection.Abilities, mayShowPassword, connection.Output, out var exchange);
+            login, connection.Capabilities, mayShowPassword, connection.Output, out var exchange);
         var isOver = fault is not null;
         while (!isOver)
         {

@@ -18,7 +18,7 @@ internal enum SlotGrant
 }
 
 /// <param name="Connection">The connection to reuse. Null unless the grant is Kept.</param>
-internal readonly record struct Place(SlotGrant Grant, RemoteConnection? Connection);
+internal readonly record struct Slot(SlotGrant Grant, RemoteConnection? Connection);
 
 /// <summary>
 /// The outbound connection pool. It limits connections per host and per node, and keeps idle ones for reuse. A delivery
@@ -49,10 +49,10 @@ internal sealed class ConnectionSlots : IAsyncDisposable
         _metrics = metrics;
         _clock = clock;
         var interval = IntervalOf(options);
-        _check = clock.CreateTimer(static places => ((ConnectionSlots)places!).Check(), this, interval, interval);
+        _check = clock.CreateTimer(static slots => ((ConnectionSlots)slots!).Check(), this, interval, interval);
     }
 
-    public ValueTask<Place> TakeAsync(HostKey key, CancellationToken cancellationToken)
+    public ValueTask<Slot> TakeAsync(HostKey key, CancellationToken cancellationToken)
     {
         Waiter waiter;
         RemoteConnection? unwanted = null;
@@ -60,34 +60,34 @@ internal sealed class ConnectionSlots : IAsyncDisposable
         {
             if (_isDraining)
             {
-                return ValueTask.FromResult(new Place(SlotGrant.Draining, null));
+                return ValueTask.FromResult(new Slot(SlotGrant.Draining, null));
             }
 
-            if (!_hosts.TryGetValue(key.Place, out var host))
+            if (!_hosts.TryGetValue(key.Endpoint, out var host))
             {
-                _hosts.Add(key.Place, host = new HostSlots());
+                _hosts.Add(key.Endpoint, host = new HostSlots());
             }
 
-            host.Most = Math.Max(host.Most, Math.Max(_options.ConnectionsPerHostMax, key.ConnectionsMax));
+            host.Limit = Math.Max(host.Limit, Math.Max(_options.ConnectionsPerHostMax, key.ConnectionsMax));
             if (host.TryTakeIdle(key, out var kept))
             {
-                return ValueTask.FromResult(new Place(SlotGrant.Kept, kept));
+                return ValueTask.FromResult(new Slot(SlotGrant.Kept, kept));
             }
 
-            if (host.Taken < host.Most && _taken < _options.ConnectionsMax)
+            if (host.Taken < host.Limit && _taken < _options.ConnectionsMax)
             {
                 host.Taken++;
                 _taken++;
-                return ValueTask.FromResult(new Place(SlotGrant.Empty, null));
+                return ValueTask.FromResult(new Slot(SlotGrant.Empty, null));
             }
 
             if (_waiting >= _options.WaitingMax)
             {
-                Forget(key.Place, host);
-                return ValueTask.FromResult(new Place(SlotGrant.Busy, null));
+                Forget(key.Endpoint, host);
+                return ValueTask.FromResult(new Slot(SlotGrant.Busy, null));
             }
 
-            unwanted = host.Taken >= host.Most ? host.TakeOldestIdle() : TakeOldestIdle();
+            unwanted = host.Taken >= host.Limit ? host.TakeOldestIdle() : TakeOldestIdle();
             waiter = new Waiter(key, _clock.GetTimestamp());
             host.Waiters.Enqueue(waiter);
             _waiting++;
@@ -139,11 +139,11 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     {
         lock (_lock)
         {
-            var host = _hosts[connection.Key.Place];
+            var host = _hosts[connection.Key.Endpoint];
             var next = NextWaiter(host);
             if (next is not null && next.Key.Equals(connection.Key))
             {
-                if (Grant(host, new Place(SlotGrant.Kept, connection)))
+                if (Grant(host, new Slot(SlotGrant.Kept, connection)))
                 {
                     return;
                 }
@@ -172,7 +172,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     {
         lock (_lock)
         {
-            var host = _hosts[key.Place];
+            var host = _hosts[key.Endpoint];
             host.Taken--;
             _taken--;
             if (!TryGrantEmpty(host) && _waiting > 0)
@@ -180,7 +180,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
                 GrantOldest();
             }
 
-            Forget(key.Place, host);
+            Forget(key.Endpoint, host);
             if (_isDraining && _taken == 0)
             {
                 _allFree.TrySetResult();
@@ -206,7 +206,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
                 host.Idle.Clear();
                 while (NextWaiter(host) is not null)
                 {
-                    Grant(host, new Place(SlotGrant.Draining, null));
+                    Grant(host, new Slot(SlotGrant.Draining, null));
                 }
             }
 
@@ -248,7 +248,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
         return TimeSpan.FromTicks(Math.Max(all.Min().Ticks / 4, CheckIntervalMin.Ticks));
     }
 
-    private static async ValueTask<Place> WaitAsync(Waiter waiter, CancellationToken cancellationToken)
+    private static async ValueTask<Slot> WaitAsync(Waiter waiter, CancellationToken cancellationToken)
     {
         await using var cancellation = cancellationToken.UnsafeRegister(
             static (waiter, token) => ((Waiter)waiter!).Got.TrySetCanceled(token), waiter).ConfigureAwait(false);
@@ -285,7 +285,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
                 while (NextWaiter(host) is { } waiter
                     && _clock.GetElapsedTime(waiter.Since, now) >= _options.FreeConnectionMax)
                 {
-                    Grant(host, new Place(SlotGrant.Busy, null));
+                    Grant(host, new Slot(SlotGrant.Busy, null));
                 }
 
                 Forget(name, host);
@@ -314,18 +314,18 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     }
 
     /// <returns>False if the waiter has just been cancelled.</returns>
-    private bool Grant(HostSlots host, Place place)
+    private bool Grant(HostSlots host, Slot slot)
     {
         _waiting--;
-        return host.Waiters.Dequeue().Got.TrySetResult(place);
+        return host.Waiters.Dequeue().Got.TrySetResult(slot);
     }
 
     private bool TryGrantEmpty(HostSlots host)
     {
-        while (host.Taken < host.Most && _taken < _options.ConnectionsMax
+        while (host.Taken < host.Limit && _taken < _options.ConnectionsMax
             && NextWaiter(host) is not null)
         {
-            if (Grant(host, new Place(SlotGrant.Empty, null)))
+            if (Grant(host, new Slot(SlotGrant.Empty, null)))
             {
                 host.Taken++;
                 _taken++;
@@ -343,7 +343,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
     private void GrantOldest()
     {
         var oldest = _hosts.Values
-            .Where(host => host.Taken < host.Most && NextWaiter(host) is not null)
+            .Where(host => host.Taken < host.Limit && NextWaiter(host) is not null)
             .MinBy(static host => host.Waiters.Peek().Since);
         if (oldest is not null)
         {
@@ -365,7 +365,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
 
     private sealed record Waiter(HostKey Key, long Since)
     {
-        public TaskCompletionSource<Place> Got { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<Slot> Got { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     private sealed class HostSlots
@@ -374,7 +374,7 @@ internal sealed class ConnectionSlots : IAsyncDisposable
         public int Taken { get; set; }
 
         /// <summary>The highest limit among the deliveries that have used the host since it was last idle.</summary>
-        public int Most { get; set; }
+        public int Limit { get; set; }
 
         /// <summary>The idle connections, the longest idle first.</summary>
         public List<RemoteConnection> Idle { get; } = [];

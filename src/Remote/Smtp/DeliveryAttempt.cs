@@ -98,7 +98,7 @@ internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
             }
 
             if (end.Fate == RecipientFate.Deferred
-                && ClientTransaction.SaysTooManyRecipients(end.Reply.Code, end.Reply.Status))
+                && ClientTransaction.IsTooManyRecipients(end.Reply.Code, end.Reply.Status))
             {
                 excess.Add(index);
             }
@@ -139,5 +139,5 @@ internal sealed class DeliveryAttempt(Transfer transfer, int addressesMax)
     private static bool Replaces(RecipientEnd later, RecipientEnd? earlier) => earlier is null
         || (later.Reply.Code != 0
             && (later.Fate != RecipientFate.Deferred || earlier.Reply.Code == 0
-                || ClientTransaction.SaysTooManyRecipients(earlier.Reply.Code, earlier.Reply.Status)));
+                || ClientTransaction.IsTooManyRecipients(earlier.Reply.Code, earlier.Reply.Status)));
 }

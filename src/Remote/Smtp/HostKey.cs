@@ -12,7 +12,7 @@ internal readonly struct HostKey(RemoteHost host, TlsDemand tls) : IEquatable<Ho
     private readonly bool _isTlsFromStart = host.IsTlsFromStart;
 
     /// <summary>The name and port, by which connections to a host are limited.</summary>
-    public (string Name, int Port) Place { get; } = (host.Name, host.Port);
+    public (string Name, int Port) Endpoint { get; } = (host.Name, host.Port);
 
     public TlsDemand Tls { get; } = tls;
 
@@ -23,13 +23,13 @@ internal readonly struct HostKey(RemoteHost host, TlsDemand tls) : IEquatable<Ho
     public int ConnectionsMax { get; init; }
 
     public bool Equals(HostKey other) =>
-        Place.Port == other.Place.Port && _isTlsFromStart == other._isTlsFromStart
-        && string.Equals(Place.Name, other.Place.Name, StringComparison.Ordinal)
+        Endpoint.Port == other.Endpoint.Port && _isTlsFromStart == other._isTlsFromStart
+        && string.Equals(Endpoint.Name, other.Endpoint.Name, StringComparison.Ordinal)
         && _login == other._login && Pool == other.Pool && IsSame(Tls, other.Tls);
 
     public override bool Equals(object? obj) => obj is HostKey other && Equals(other);
 
-    public override int GetHashCode() => Place.GetHashCode();
+    public override int GetHashCode() => Endpoint.GetHashCode();
 
     private static bool IsSame(TlsDemand one, TlsDemand other) =>
         ReferenceEquals(one, other) || (one, other) switch

@@ -42,7 +42,7 @@ internal sealed class MessageSender(
     public async ValueTask<SendEnd> SendAsync(
         RemoteConnection connection, Transfer transfer, CancellationToken cancellationToken)
     {
-        var host = connection.Abilities;
+        var host = connection.Capabilities;
         if (transfer.RequiresTls && !host.Offers(HostExtensions.RequireTls))
         {
             return new SendEnd(null, HostFault.NoRequireTls);
@@ -133,7 +133,7 @@ internal sealed class MessageSender(
         }
         catch (Exception e) when (RemoteConnection.IsBreak(e))
         {
-            if (step != ClientStep.Body || !await HearLastWordAsync(run).ConfigureAwait(false))
+            if (step != ClientStep.Body || !await ReadVerdictAsync(run).ConfigureAwait(false))
             {
                 fault = connection.Fault;
                 transaction.Close(fault.Reply);
@@ -144,7 +144,7 @@ internal sealed class MessageSender(
             cancellation.Unregister();
         }
 
-        connection.Rest();
+        connection.ClearTimeout();
         metrics.TransactionEnded(clock.GetElapsedTime(began));
         return Conclude(connection, transaction, transfer, fault, cancellationToken);
     }
@@ -184,7 +184,7 @@ internal sealed class MessageSender(
     /// Reads a rejection after a failed write. A server may reject a message and close the connection without reading
     /// the rest, but its reply can still be read.
     /// </summary>
-    private async ValueTask<bool> HearLastWordAsync(Run run)
+    private async ValueTask<bool> ReadVerdictAsync(Run run)
     {
         var connection = run.Connection;
         try
@@ -281,7 +281,7 @@ internal sealed class MessageSender(
                     await connection.WriteAsync(wire.AsMemory(0, written)).ConfigureAwait(false);
                 }
 
-                connection.Rest();
+                connection.ClearTimeout();
                 run.Offset += run.Count;
                 run.Count = isLast ? 0
                     : await ReadAsync(run.Source, run.Offset, run.Octets, cancellationToken).ConfigureAwait(false);
@@ -381,7 +381,7 @@ internal sealed class MessageSender(
     }
 
     private static TransferEnd.Answered Refuse(RemoteConnection connection, Transfer transfer, RemoteReply why) =>
-        new(connection.Key.Place.Name,
+        new(connection.Key.Endpoint.Name,
             [.. transfer.Recipients.Select(_ => new RecipientEnd(RecipientFate.Refused, why))],
             connection.Peer.TakesReportWishes);
 
@@ -405,7 +405,7 @@ internal sealed class MessageSender(
         }
 
         return new TransferEnd.Answered(
-            connection.Key.Place.Name,
+            connection.Key.Endpoint.Name,
             ImmutableCollectionsMarshal.AsImmutableArray(ends),
             connection.Peer.TakesReportWishes);
     }

@@ -31,7 +31,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     public ArrayBufferWriter<byte> Output { get; } = new(1024);
 
     /// <summary>Set once the host has answered EHLO.</summary>
-    public HostAbilities Abilities { get; set; } = new("", HostExtensions.None, null, []);
+    public HostAbilities Capabilities { get; set; } = new("", HostExtensions.None, null, []);
 
     /// <summary>The server's extensions, in the form needed to prepare an <see cref="OutgoingText"/>.</summary>
     public PeerAbilities Peer { get; set; }
@@ -104,7 +104,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         Volatile.Write(ref _deadline, clock.GetTimestamp() + (long)(time.TotalSeconds * clock.TimestampFrequency));
 
     /// <summary>Clears the timeout while nothing is expected from the server.</summary>
-    public void Rest() => Volatile.Write(ref _deadline, long.MaxValue);
+    public void ClearTimeout() => Volatile.Write(ref _deadline, long.MaxValue);
 
     public bool IsLate(long now) => now > Volatile.Read(ref _deadline);
 

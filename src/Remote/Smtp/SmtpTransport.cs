@@ -21,7 +21,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     private readonly IOutgoingMail _mail;
     private readonly SmtpClientOptions _options;
     private readonly RemoteMetrics _metrics;
-    private readonly ConnectionSlots _places;
+    private readonly ConnectionSlots _slots;
     private readonly ConnectionOpener _opener;
     private readonly MessageSender _sender;
     private readonly DeadAddresses _dead;
@@ -34,8 +34,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         _mail = mail;
         _options = options;
         _metrics = metrics;
-        _places = new ConnectionSlots(options, metrics, clock);
-        _opener = new ConnectionOpener(options, _places, metrics, clock);
+        _slots = new ConnectionSlots(options, metrics, clock);
+        _opener = new ConnectionOpener(options, _slots, metrics, clock);
         _sender = new MessageSender(mail, options, metrics, clock);
         _dead = new DeadAddresses(clock);
     }
@@ -64,7 +64,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     public bool HasOwnRoute(QueueKey queue) => _routes.HasOwnRoute(queue);
 
     /// <summary>Stops accepting deliveries, waits for those in progress, and closes all connections.</summary>
-    public ValueTask DisposeAsync() => _places.DisposeAsync();
+    public ValueTask DisposeAsync() => _slots.DisposeAsync();
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<TransferEnd> TryAsync(
@@ -105,7 +105,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             }
 
             var key = new HostKey(host, demand) { Pool = transfer.Pool, ConnectionsMax = transfer.ConnectionsMax };
-            var place = await _places.TakeAsync(key, cancellationToken).ConfigureAwait(false);
+            var place = await _slots.TakeAsync(key, cancellationToken).ConfigureAwait(false);
             if (place.Grant is SlotGrant.Busy or SlotGrant.Draining)
             {
                 return attempt.HasReplies ? attempt.Outcome()
@@ -165,7 +165,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
     /// <returns>The fault that best explains why the host did not answer. It has no meaning if the host did.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<HostFault> UseAsync(
-        Place place, RemoteHost host, HostKey key, DeliveryAttempt attempt, CancellationToken cancellationToken)
+        Slot place, RemoteHost host, HostKey key, DeliveryAttempt attempt, CancellationToken cancellationToken)
     {
         var connection = place.Connection;
         HostFault? fault = null;
@@ -223,7 +223,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         }
         finally
         {
-            GiveBack(key, connection);
+            Release(key, connection);
         }
     }
 
@@ -267,28 +267,28 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
             await connection.QuitAsync(_options.Times.Quit).ConfigureAwait(false);
         }
 
-        _places.Close(connection);
+        _slots.Close(connection);
     }
 
-    private void GiveBack(HostKey key, RemoteConnection? connection)
+    private void Release(HostKey key, RemoteConnection? connection)
     {
         if (connection is null)
         {
-            _places.Free(key);
+            _slots.Free(key);
         }
         else if (!connection.IsUsable)
         {
-            _places.Close(connection);
-            _places.Free(key);
+            _slots.Close(connection);
+            _slots.Free(key);
         }
         else if (connection.Messages >= _options.MessagesMax || connection.IsDowngraded)
         {
             // After a failed handshake the next message tries TLS again.
-            _ = _places.GiveUpAsync(connection);
+            _ = _slots.GiveUpAsync(connection);
         }
         else
         {
-            _places.Return(connection);
+            _slots.Return(connection);
         }
     }
 

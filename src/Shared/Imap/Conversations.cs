@@ -22,7 +22,7 @@ public static class Conversations
         .. messages.OrderBy(static message => (message.Sent, message.Place))
             .GroupBy(static message => message.Subject, static message => message.Place, StringComparer.Ordinal)
             .Select(static places => new ThreadNode(
-                places.First(), [.. places.Skip(1).Select(static place => new ThreadNode(place, []))])),
+                places.First(), [.. places.Skip(1).Select(static index => new ThreadNode(index, []))])),
     ];
 
     /// <param name="messages">The messages in the order of the folder view.</param>

@@ -22,7 +22,7 @@ internal sealed class FetchReader
             | (_changedSince is null ? FetchItems.None : FetchItems.ModSeq),
         [.. _sections], _setsSeen, _changedSince, _withRemoved);
 
-    public bool TryRead(ref ImapArguments arguments, int sectionsMost)
+    public bool TryRead(ref ImapArguments arguments, int sectionsMax)
     {
         if (arguments.TryTake((byte)'('))
         {
@@ -30,7 +30,7 @@ internal sealed class FetchReader
             _ = arguments.TryTakeSpace();
             do
             {
-                if (!TryReadItem(ref arguments) || _sections.Count > sectionsMost || _fieldLists > FieldListsMax)
+                if (!TryReadItem(ref arguments) || _sections.Count > sectionsMax || _fieldLists > FieldListsMax)
                 {
                     return false;
                 }

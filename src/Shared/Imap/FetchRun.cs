@@ -13,13 +13,13 @@ namespace MailCluster.Shared.Imap;
 internal sealed record FetchRun(
     FetchPlan Plan, ImmutableArray<string> Tags, ImmutableArray<Uid> Uids, int FollowingOctets)
 {
-    private const int CommandsMost = 64;
+    private const int CommandsMax = 64;
 
     /// <summary>
     /// The size limit for a batch's messages. A client buffers each one until its tagged reply, which follows the last
     /// message.
     /// </summary>
-    private const long OctetsMost = 2 * 1024 * 1024;
+    private const long OctetsMax = 2 * 1024 * 1024;
 
     /// <summary>
     /// Parses a batch. Returns null unless there are at least two such commands with the same items and ascending UIDs.
@@ -30,32 +30,32 @@ internal sealed record FetchRun(
     public static FetchRun? Read(
         ReadOnlySpan<byte> line, ReadOnlySpan<byte> following, FolderView view, int lineOctetsMax)
     {
-        if (!TryReadCommand(line, view, out var tag, out var place, out var items) || PlanOf(items) is not { } plan)
+        if (!TryReadCommand(line, view, out var tag, out var index, out var items) || PlanOf(items) is not { } plan)
         {
             return null;
         }
 
         List<string> tags = [tag];
-        List<int> places = [place];
+        List<int> indexes = [index];
         var rest = following;
-        long octets = view[place].Octets;
-        while (tags.Count < CommandsMost && rest.IndexOf("\r\n"u8) is >= 0 and var end && end + 2 <= lineOctetsMax
-            && TryReadCommand(rest[..end], view, out tag, out place, out var next) && next.SequenceEqual(items)
-            && place > places[^1] && (octets += view[place].Octets) <= OctetsMost)
+        long octets = view[index].Octets;
+        while (tags.Count < CommandsMax && rest.IndexOf("\r\n"u8) is >= 0 and var end && end + 2 <= lineOctetsMax
+            && TryReadCommand(rest[..end], view, out tag, out index, out var next) && next.SequenceEqual(items)
+            && index > indexes[^1] && (octets += view[index].Octets) <= OctetsMax)
         {
             tags.Add(tag);
-            places.Add(place);
+            indexes.Add(index);
             rest = rest[(end + 2)..];
         }
 
         return tags.Count < 2 ? null
-            : new(plan, [.. tags], [.. places.Select(each => view[each].Uid)], following.Length - rest.Length);
+            : new(plan, [.. tags], [.. indexes.Select(each => view[each].Uid)], following.Length - rest.Length);
     }
 
     private static bool TryReadCommand(
-        ReadOnlySpan<byte> line, FolderView view, out string tag, out int place, out ReadOnlySpan<byte> items)
+        ReadOnlySpan<byte> line, FolderView view, out string tag, out int index, out ReadOnlySpan<byte> items)
     {
-        place = -1;
+        index = -1;
         items = [];
         if (!ImapCommandText.TryReadTag(line, out tag, out var command))
         {
@@ -67,11 +67,11 @@ internal sealed record FetchRun(
             && arguments.TryTakeSpace() && !arguments.IsNext((byte)'0') && arguments.TryTakeNumber(out var uid)
             && arguments.TryTakeSpace())
         {
-            place = view.IndexOf(new(uid));
+            index = view.IndexOf(new(uid));
             items = arguments.Rest;
         }
 
-        return place >= 0;
+        return index >= 0;
     }
 
     /// <summary>
@@ -81,7 +81,7 @@ internal sealed record FetchRun(
     {
         var arguments = new ImapArguments(items);
         var reader = new FetchReader();
-        return reader.TryRead(ref arguments, sectionsMost: 1) && arguments.IsAtEnd
+        return reader.TryRead(ref arguments, sectionsMax: 1) && arguments.IsAtEnd
             && reader.Plan(isUid: true) is { IsDownload: true, SetsSeen: false, ChangedSince: null } plan
             && !plan.WithRemoved && (plan.Items & FetchItems.ModSeq) == 0
             ? plan : null;

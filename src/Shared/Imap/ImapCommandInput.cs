@@ -10,7 +10,7 @@ namespace MailCluster.Shared.Imap;
 internal sealed class ImapCommandInput(ImapSessionOptions options)
 {
     /// <summary>The maximum number of messages in one APPEND (RFC 3502 §3).</summary>
-    private const int MessagesMost = 1000;
+    private const int MessagesMax = 1000;
 
     /// <summary>The total size limit of one APPEND, as a multiple of the maximum message size.</summary>
     private const int GreatestMessages = 10;
@@ -146,7 +146,7 @@ internal sealed class ImapCommandInput(ImapSessionOptions options)
         }
 
         _firstMessage = Arrived.IsEmpty ? session.Now : _firstMessage;
-        if (Arrived.Length == MessagesMost || _text.Length > CommandOctetsMax(session)
+        if (Arrived.Length == MessagesMax || _text.Length > CommandOctetsMax(session)
             || Arrived.Sum(static message => message.Octets) + octets > GreatestMessages * options.MaxMessageSize
             || session.Now - _firstMessage > LongestAppend)
         {

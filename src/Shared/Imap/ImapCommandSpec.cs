@@ -35,13 +35,13 @@ internal delegate void ImapExecutor(ImapSession session, ref ImapArguments argum
 
 /// <summary>One row of the command table.</summary>
 /// <param name="UidExecute">Runs the command's UID form. Null if it has none.</param>
-/// <param name="NewsBeforeUid">
+/// <param name="UpdatesBeforeUid">
 /// The changes reported before the UID form runs. Search keys can contain sequence numbers even in that form.
 /// </param>
 /// <param name="SendsFetch">The command's own FETCH responses are sent before unsolicited flag updates.</param>
 internal sealed record ImapCommandSpec(
-    string Verb, ImapStates States, ImapUpdates News, ImapExecutor Execute, ImapExecutor? UidExecute = null,
-    ImapUpdates NewsBeforeUid = ImapUpdates.All, bool SendsFetch = false)
+    string Verb, ImapStates States, ImapUpdates Updates, ImapExecutor Execute, ImapExecutor? UidExecute = null,
+    ImapUpdates UpdatesBeforeUid = ImapUpdates.All, bool SendsFetch = false)
 {
     /// <summary>
     /// The command answers from the session's view, so the view is refreshed first even without "UID" (invariant I11).

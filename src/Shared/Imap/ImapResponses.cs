@@ -69,10 +69,10 @@ internal static class ImapResponses
     /// Writes an unsolicited FETCH response with the current flags. It includes the UID, which saves the client a
     /// lookup.
     /// </summary>
-    public static void Changed(IBufferWriter<byte> output, ImapSelection selection, int place, bool withModSeq)
+    public static void Changed(IBufferWriter<byte> output, ImapSelection selection, int index, bool withModSeq)
     {
-        var message = selection.View[place];
-        output.Say($"* {place + 1} FETCH (UID {message.Uid.Value} FLAGS ");
+        var message = selection.View[index];
+        output.Say($"* {index + 1} FETCH (UID {message.Uid.Value} FLAGS ");
         ImapFlags.Write(
             output, message.Flags, message.AllKeywords, selection.View.Keywords,
             selection.Recent.Contains(message.Uid));

@@ -42,18 +42,19 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// view so that the client's sequence numbers do not change (RFC 2180 §4).
     /// </summary>
     /// <param name="isKnown">Selects flag changes that the client already knows. If null, all are reported.</param>
-    public void Tell(ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
+    public void Tell(
+        ImapSession session, FolderView next, ImapUpdates updates, Func<FolderMessage, bool>? isKnown = null)
     {
-        Advance(session, next, news, isKnown);
-        TellFlags(session);
+        Advance(session, next, updates, isKnown);
+        SendFlags(session);
     }
 
     /// <summary>
-    /// Like <see cref="Tell"/>, but holds flag changes back until <see cref="TellFlags"/>. Simple clients take the
+    /// Like <see cref="Tell"/>, but holds flag changes back until <see cref="SendFlags"/>. Simple clients take the
     /// first FETCH response for the one that they requested.
     /// </summary>
     public void Advance(
-        ImapSession session, FolderView next, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
+        ImapSession session, FolderView next, ImapUpdates updates, Func<FolderMessage, bool>? isKnown = null)
     {
         if (ReferenceEquals(next, View))
         {
@@ -62,13 +63,13 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 
         Latest = next;
         var difference = next.Since(View);
-        if (news == ImapUpdates.All && difference.Removed.Count > 0)
+        if (updates == ImapUpdates.All && difference.Removed.Count > 0)
         {
             // Report pending flag changes first, because the expunges will change their sequence numbers.
-            TellFlags(session);
+            SendFlags(session);
         }
 
-        HasUntoldRemovals = difference.Removed.Count > 0 && news != ImapUpdates.All;
+        HasUntoldRemovals = difference.Removed.Count > 0 && updates != ImapUpdates.All;
         if (HasUntoldRemovals)
         {
             next = WithoutRemovals(next, difference);
@@ -78,7 +79,7 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
         var output = session.Output;
         if (session.IsQresync && difference.Removed.Count > 0)
         {
-            output.Say($"* VANISHED {SequenceSet.Of(difference.Removed.Select(place => View[place].Uid.Value))}\r\n");
+            output.Say($"* VANISHED {SequenceSet.Of(difference.Removed.Select(index => View[index].Uid.Value))}\r\n");
         }
 
         for (var i = difference.Removed.Count - 1; i >= 0 && !session.IsQresync; i--)
@@ -102,16 +103,16 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
 
         // A message that has changed again is reported only once, with its current flags.
         _untoldFlags = _untoldFlags?.Except(difference.Changed).ToList();
-        foreach (var place in difference.Changed)
+        foreach (var index in difference.Changed)
         {
-            if (isKnown?.Invoke(next[place]) != true)
+            if (isKnown?.Invoke(next[index]) != true)
             {
-                (_untoldFlags ??= []).Add(place);
+                (_untoldFlags ??= []).Add(index);
             }
         }
     }
 
-    public void TellFlags(ImapSession session)
+    public void SendFlags(ImapSession session)
     {
         for (var i = 0; i < _untoldFlags?.Count; i++)
         {
@@ -124,8 +125,8 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <summary>The client's view with the new flags and new messages of <paramref name="next"/>.</summary>
     private FolderView WithoutRemovals(FolderView next, FolderDifference difference)
     {
-        var places = difference.Changed.Concat(Enumerable.Range(next.Count - difference.Added, difference.Added));
+        var indexes = difference.Changed.Concat(Enumerable.Range(next.Count - difference.Added, difference.Added));
         return View.With(new FolderDelta(
-            View.HighestModSeq, next.UidNext, next.Keywords, [.. places.Select(place => next[place])], []));
+            View.HighestModSeq, next.UidNext, next.Keywords, [.. indexes.Select(index => next[index])], []));
     }
 }

@@ -147,9 +147,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
 
         Begin(effects);
-        _row = Commands.Fetch.Spec with { News = ImapUpdates.All };
+        _row = Commands.Fetch.Spec with { Updates = ImapUpdates.All };
         (CommandName, _errorsInARow) = (_row.Verb, 0);
-        this.RunAfterNews(run);
+        this.RunAfterUpdates(run);
         return (run.Tags.Length, run.FollowingOctets);
     }
 
@@ -246,7 +246,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <param name="withModSeq">Uses the resulting HIGHESTMODSEQ as the response code.</param>
     internal void Ok(string text, string? code = null, bool withModSeq = false)
     {
-        if (State != ImapStates.Selected || _row is not { News: not ImapUpdates.None and var news })
+        if (State != ImapStates.Selected || _row is not { Updates: not ImapUpdates.None and var updates })
         {
             Tell("OK", code, text);
             return;
@@ -256,7 +256,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             new ImapEffect.Refresh(default),
             opened =>
             {
-                if (this.TakeNews(opened, news))
+                if (this.ReportUpdates(opened, updates))
                 {
                     Tell("OK", withModSeq ? $"HIGHESTMODSEQ {Selection!.View.HighestModSeq.Value}" : code, text);
                 }
@@ -265,7 +265,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     }
 
     /// <summary>Holds back expunges for a UID command that uses sequence numbers (RFC 7162 §3.2.10).</summary>
-    internal void KeepNumbers() => _row = _row! with { News = ImapUpdates.WithoutRemovals };
+    internal void KeepNumbers() => _row = _row! with { Updates = ImapUpdates.WithoutRemovals };
 
     /// <summary>Replies OK without refreshing the selected folder.</summary>
     internal void OkAtOnce(string text, string? code = null) => Tell("OK", code, text);
@@ -352,13 +352,13 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
         else if (HasNews && (isUid || _row.ReadsView))
         {
-            this.RunAfterNews(command.ToArray(), _row, isUid, arguments);
+            this.RunAfterUpdates(command.ToArray(), _row, isUid, arguments);
             return;
         }
         else
         {
             _ = arguments.TryTakeSpace();
-            _row = isUid ? _row with { News = ImapUpdates.All } : _row;
+            _row = isUid ? _row with { Updates = ImapUpdates.All } : _row;
             execute(this, ref arguments);
         }
 
@@ -368,19 +368,19 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>
     /// Reports the changes. If the folder was deleted, ends the session and returns false (RFC 2180 §3.3).
     /// </summary>
-    internal bool TakeNews(OpenedFolder opened, ImapUpdates news)
+    internal bool ReportUpdates(OpenedFolder opened, ImapUpdates updates)
     {
-        var isThere = TryAdvance(opened, news);
+        var isThere = TryAdvance(opened, updates);
         if (isThere)
         {
-            Selection!.TellFlags(this);
+            Selection!.SendFlags(this);
         }
 
         return isThere;
     }
 
     /// <summary>Like TakeNews, but flag changes are reported later (<see cref="ImapSelection.Advance"/>).</summary>
-    internal bool TryAdvance(OpenedFolder opened, ImapUpdates news, Func<FolderMessage, bool>? isKnown = null)
+    internal bool TryAdvance(OpenedFolder opened, ImapUpdates updates, Func<FolderMessage, bool>? isKnown = null)
     {
         if (opened.View is not { } view || view.UidValidity != Selection!.View.UidValidity)
         {
@@ -388,7 +388,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             return false;
         }
 
-        Selection.Advance(this, view, news, isKnown);
+        Selection.Advance(this, view, updates, isKnown);
         return true;
     }
 
@@ -396,7 +396,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// Updates the view and then runs the command, or answers NO (invariant I11). A client may know a UID from another
     /// connection before this one has announced the message.
     /// </summary>
-    internal void RunAfterNews(byte[] command, ImapCommandSpec row, bool isUid, ImapArguments arguments)
+    internal void RunAfterUpdates(byte[] command, ImapCommandSpec row, bool isUid, ImapArguments arguments)
     {
         var isSaving = row.Verb == Commands.Search.Spec.Verb && Commands.Search.SavesResult(arguments);
         HasNews = false;
@@ -404,8 +404,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             new ImapEffect.Refresh(default),
             opened =>
             {
-                var news = isUid ? row.NewsBeforeUid : ImapUpdates.WithoutRemovals;
-                if (row.SendsFetch ? TryAdvance(opened, news) : TakeNews(opened, news))
+                var updates = isUid ? row.UpdatesBeforeUid : ImapUpdates.WithoutRemovals;
+                if (row.SendsFetch ? TryAdvance(opened, updates) : ReportUpdates(opened, updates))
                 {
                     Run(command);
                 }
@@ -425,7 +425,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>
     /// Updates the view and then runs pipelined downloads. All have been received, so one read covers them.
     /// </summary>
-    internal void RunAfterNews(FetchRun run)
+    internal void RunAfterUpdates(FetchRun run)
     {
         if (!HasNews)
         {
@@ -455,7 +455,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     private void Tell(string status, string? code, string text)
     {
-        Selection?.TellFlags(this);
+        Selection?.SendFlags(this);
         if (IsQresync && Selection is { HasUntoldRemovals: true } selection)
         {
             // A client that kept the MODSEQ of a FETCH would miss those removals when it resynchronizes (RFC 7162 §6).

@@ -11,7 +11,7 @@ public static class ImapText
     public const byte InPlaceOfNul = 0x80;
 
     /// <summary>Longer strings are sent as literals, so that clients need not scan for their end.</summary>
-    private const int QuotedMost = 1000;
+    private const int QuotedMax = 1000;
 
     private static readonly SearchValues<byte> NotQuotable = SearchValues.Create(
         [0, (byte)'\r', (byte)'\n', .. Enumerable.Range(0x80, 0x80).Select(static octet => (byte)octet)]);
@@ -36,7 +36,7 @@ public static class ImapText
         /// <summary>Writes a quoted string if possible, and otherwise a literal.</summary>
         public void SayString(ReadOnlySpan<byte> octets)
         {
-            if (octets.Length > QuotedMost || octets.ContainsAny(NotQuotable))
+            if (octets.Length > QuotedMax || octets.ContainsAny(NotQuotable))
             {
                 output.Write("{"u8);
                 output.Say((long)octets.Length);

@@ -7,7 +7,7 @@ namespace MailCluster.Shared.Imap;
 public sealed class RecentUids(Uid from)
 {
     /// <summary>At this limit the last range is extended, so a message counts as recent when in doubt.</summary>
-    private const int RangesMost = 256;
+    private const int RangesMax = 256;
 
     // The ascending boundaries of the ranges: an inclusive start and an exclusive end for each.
     private readonly List<uint> _edges = [];
@@ -43,7 +43,7 @@ public sealed class RecentUids(Uid from)
             return;
         }
 
-        if (_edges.Count > 0 && (_edges[^1] == start || _edges.Count == 2 * RangesMost))
+        if (_edges.Count > 0 && (_edges[^1] == start || _edges.Count == 2 * RangesMax))
         {
             _edges[^1] = end.Value;
         }

@@ -73,7 +73,7 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
     }
 
     /// <summary>Sends VANISHED (EARLIER) and the flags that have changed since the client's MODSEQ.</summary>
-    public void Tell(ImapSession session, Action then)
+    public void SendChanges(ImapSession session, Action then)
     {
         var selection = session.Selection!;
         if (Since.Value >= selection.View.HighestModSeq.Value)
@@ -86,13 +86,13 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
             new ImapEffect.FindRemoved(selection.View.Folder, Since),
             removed =>
             {
-                TellRemoved(session, selection.View, removed, KnownUids);
+                SendVanished(session, selection.View, removed, KnownUids);
                 var known = KnownUids is null ? null : new SearchKey.InSet(KnownUids, IsUid: true);
-                foreach (var place in selection.View.ChangedSince(Since))
+                foreach (var index in selection.View.ChangedSince(Since))
                 {
-                    if (known?.Matches(selection.View, place, null) ?? true)
+                    if (known?.Matches(selection.View, index, null) ?? true)
                     {
-                        ImapResponses.Changed(session.Output, selection, place, withModSeq: true);
+                        ImapResponses.Changed(session.Output, selection, index, withModSeq: true);
                     }
                 }
 
@@ -111,7 +111,7 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
     /// If it has no UID list, all missing UIDs are reported. The standard allows a superset.
     /// </param>
     /// <param name="known">The UIDs that the client asks about, or null for all.</param>
-    public static void TellRemoved(ImapSession session, FolderView view, RemovedUids removed, SequenceSet? known)
+    public static void SendVanished(ImapSession session, FolderView view, RemovedUids removed, SequenceSet? known)
     {
         // Messages that are still in the client's view are reported later, without EARLIER.
         var gone = removed.Uids is { } uids

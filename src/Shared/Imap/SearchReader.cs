@@ -12,7 +12,7 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
     /// <summary>
     /// The maximum length of a search string. Matching can take time proportional to its length times the message's.
     /// </summary>
-    private const int TextLengthMost = 2000;
+    private const int TextLengthMax = 2000;
 
     private readonly SearchTree _tree = new();
 
@@ -173,12 +173,12 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
     {
         if (charset is null)
         {
-            return arguments.TryTakeText(out words) && words.Length <= TextLengthMost;
+            return arguments.TryTakeText(out words) && words.Length <= TextLengthMax;
         }
 
         var isTaken = arguments.TryTakeAString(out var octets);
         words = charset.GetString(octets);
-        return isTaken && words.Length <= TextLengthMost;
+        return isTaken && words.Length <= TextLengthMax;
     }
 
     /// <summary>["/flags/…" SP ("priv" / "shared" / "all") SP] mod-sequence-value (RFC 7162 §3.1.5).</summary>
@@ -191,8 +191,8 @@ internal sealed class SearchReader(DateTimeOffset now, ImapSelection selection, 
         }
 
         AsksModSeq = true;
-        return arguments.TryTakeNumber64(out var least)
-            ? new((_, _, message) => message.ModSeq.Value >= least) : null;
+        return arguments.TryTakeNumber64(out var min)
+            ? new((_, _, message) => message.ModSeq.Value >= min) : null;
     }
 
     private SearchKey.Of OfKeyword(string keyword, bool isSet)

@@ -49,8 +49,8 @@ public readonly record struct QueueLevel
         var goesOn = now < _chainUntil;
         var since = goesOn ? _since : now;
         var late = goesOn ? Math.Min(_late + 1, limits.Samples) : 1;
-        var stands = now < StandsUntil || now < _armedUntil
+        var isOverloaded = now < StandsUntil || now < _armedUntil
             || (now - since >= limits.Interval && late >= limits.Samples);
-        return new(stands ? now + limits.Memory : 0, now + limits.Memory, since, late, _armedUntil);
+        return new(isOverloaded ? now + limits.Memory : 0, now + limits.Memory, since, late, _armedUntil);
     }
 }

@@ -8,8 +8,8 @@ namespace MailCluster.Shared.Limits;
 /// <param name="Left">Readings of the pause that are still to come.</param>
 public readonly record struct ReleasePace(int Pause, int Left)
 {
-    private const int PauseLeast = 10;
-    private const int PauseMost = 80;
+    private const int PauseMin = 10;
+    private const int PauseMax = 80;
 
     public bool IsDue => Left == 0;
 
@@ -19,7 +19,7 @@ public readonly record struct ReleasePace(int Pause, int Left)
     /// <param name="hasHelped">The process is no longer near its ceiling.</param>
     public ReleasePace AfterRelease(bool hasHelped)
     {
-        var pause = hasHelped ? PauseLeast : Math.Clamp(2 * Pause, PauseLeast, PauseMost);
+        var pause = hasHelped ? PauseMin : Math.Clamp(2 * Pause, PauseMin, PauseMax);
         return new(pause, pause);
     }
 }

@@ -43,7 +43,8 @@ public sealed record ResourceThresholds(long MinFreeDisk, long? MaxProcessMemory
 
     /// <summary>True if the process uses more than the level at which memory back pressure ends.</summary>
     public bool IsProcessNearCeiling(ResourceReading reading) =>
-        ProcessMemory(reading) is { } allowed && reading.ProcessMemory > Share(allowed, ResourceLevel.WellOfMemory);
+        ProcessMemory(reading) is { } allowed
+            && reading.ProcessMemory > Share(allowed, ResourceLevel.MemoryRecoveryPercent);
 
     public static long WholeMemory(MemoryUse memory) => Share(memory.Limit, WholePercent);
 
@@ -59,7 +60,7 @@ public readonly record struct ResourceLevel(bool IsDiskShort, bool IsProcessShor
     /// <summary>Disk recovers at 110 % of the required free space, and memory at 95 % of the allowed use.</summary>
     private const int MarginOfDisk = 10;
 
-    internal const int WellOfMemory = 95;
+    internal const int MemoryRecoveryPercent = 95;
 
     public bool IsShort => IsDiskShort || IsProcessShort || IsMemoryShort;
 
@@ -72,7 +73,7 @@ public readonly record struct ResourceLevel(bool IsDiskShort, bool IsProcessShor
         free < wanted || (wasLow && free - wanted < wanted / MarginOfDisk);
 
     private static bool IsHigh(bool wasHigh, long? used, long? allowed) =>
-        used > (wasHigh && allowed is { } octets ? ResourceThresholds.Share(octets, WellOfMemory) : allowed);
+        used > (wasHigh && allowed is { } octets ? ResourceThresholds.Share(octets, MemoryRecoveryPercent) : allowed);
 
     private static bool IsAnyHigh(bool wasHigh, ImmutableArray<MemoryUse> memories)
     {

@@ -51,9 +51,9 @@ public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warn
     {
         ReadOnlySpan<MailboxLimits> levels = [configuration, tenant, domain, mailbox];
         return new(
-            MostParticular(levels, static level => level.StorageOctets),
-            MostParticular(levels, static level => level.WarningPercent),
-            MostParticular(levels, static level => level.RetentionDays));
+            MostSpecific(levels, static level => level.StorageOctets),
+            MostSpecific(levels, static level => level.WarningPercent),
+            MostSpecific(levels, static level => level.RetentionDays));
     }
 
     /// <summary>Whether a message fits within the quota.</summary>
@@ -64,7 +64,7 @@ public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warn
     /// <summary>Whether the message would exceed the quota even in an empty mailbox.</summary>
     public bool NeverFits(long octets) => !HasRoom(0, octets);
 
-    private static EffectiveLimit MostParticular(ReadOnlySpan<MailboxLimits> levels, Func<MailboxLimits, long?> word)
+    private static EffectiveLimit MostSpecific(ReadOnlySpan<MailboxLimits> levels, Func<MailboxLimits, long?> word)
     {
         for (var level = levels.Length - 1; level >= 0; level--)
         {

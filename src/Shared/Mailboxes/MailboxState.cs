@@ -23,7 +23,7 @@ public sealed class MailboxState
     private readonly List<MessageEntry> _arrived = [];
     private readonly HashSet<MessageNumber> _gone = [];
     private readonly HashSet<MessageNumber> _leaving = [];
-    private readonly List<(MessageNumber Number, string UniqueId)> _foreign = [];
+    private readonly List<(MessageNumber Number, string UniqueId)> _importedIds = [];
     private HashSet<MessageNumber>? _taken;
     private MaildropSnapshot _snapshot;
 
@@ -139,7 +139,7 @@ public sealed class MailboxState
                 _arrived.Add(new MessageEntry(added.Number, added.Body, added.Octets, added.WireOctets, added.Traits));
                 if (added.ForeignUniqueId is { } uniqueId)
                 {
-                    _foreign.Add((added.Number, uniqueId));
+                    _importedIds.Add((added.Number, uniqueId));
                 }
 
                 Octets += added.Octets;
@@ -197,11 +197,11 @@ public sealed class MailboxState
     {
         if (_snapshot.Generation != Generation)
         {
-            var foreign = _snapshot.ForeignUniqueIds;
+            var importedIds = _snapshot.ForeignUniqueIds;
             var merged = Merge();
-            _snapshot = new MaildropSnapshot(Mailbox, Generation, merged, MergeForeign(foreign, merged));
+            _snapshot = new MaildropSnapshot(Mailbox, Generation, merged, MergeForeign(importedIds, merged));
             _arrived.Clear();
-            _foreign.Clear();
+            _importedIds.Clear();
             _gone.Clear();
             Shrink();
         }
@@ -233,7 +233,7 @@ public sealed class MailboxState
 
     private ForeignUniqueIds? MergeForeign(ForeignUniqueIds? before, ImmutableArray<MessageEntry> merged)
     {
-        if (_foreign.Count == 0 && (before is null || _gone.Count == 0))
+        if (_importedIds.Count == 0 && (before is null || _gone.Count == 0))
         {
             return before;
         }
@@ -242,14 +242,14 @@ public sealed class MailboxState
         var arrived = 0;
         foreach (ref readonly var entry in merged.AsSpan())
         {
-            while (arrived < _foreign.Count && _foreign[arrived].Number.Value < entry.Number.Value)
+            while (arrived < _importedIds.Count && _importedIds[arrived].Number.Value < entry.Number.Value)
             {
                 arrived++;
             }
 
-            if (arrived < _foreign.Count && _foreign[arrived].Number == entry.Number)
+            if (arrived < _importedIds.Count && _importedIds[arrived].Number == entry.Number)
             {
-                all.Add(entry.Number, _foreign[arrived].UniqueId);
+                all.Add(entry.Number, _importedIds[arrived].UniqueId);
             }
             else if (before is not null)
             {
@@ -275,7 +275,7 @@ public sealed class MailboxState
     private void Shrink()
     {
         _arrived.Capacity = Math.Min(_arrived.Capacity, 16);
-        _foreign.Capacity = Math.Min(_foreign.Capacity, 16);
+        _importedIds.Capacity = Math.Min(_importedIds.Capacity, 16);
         _gone.TrimExcess();
         _leaving.TrimExcess();
     }

@@ -31,8 +31,8 @@ public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
         while (!IsAtEnd)
         {
             ref readonly var entry = ref snapshot.Messages.AsSpan()[_next];
-            var foreign = snapshot.ForeignUniqueIds is { } ids ? ids.Of(entry.Number) : default;
-            if (at + EntryOctetsMax + foreign.Length > part.Length)
+            var importedId = snapshot.ForeignUniqueIds is { } ids ? ids.Of(entry.Number) : default;
+            if (at + EntryOctetsMax + importedId.Length > part.Length)
             {
                 break;
             }
@@ -41,12 +41,12 @@ public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
             Put(part, ref at, ZigZag(entry.Body.Value - _body));
             Put(part, ref at, entry.Octets);
             Put(part, ref at, ZigZag((long)entry.WireOctets - entry.Octets));
-            Put(part, ref at, ((ulong)entry.Traits << 1) | (foreign.IsEmpty ? 0UL : 1UL));
-            if (!foreign.IsEmpty)
+            Put(part, ref at, ((ulong)entry.Traits << 1) | (importedId.IsEmpty ? 0UL : 1UL));
+            if (!importedId.IsEmpty)
             {
-                part[at++] = (byte)foreign.Length;
-                foreign.CopyTo(part[at..]);
-                at += foreign.Length;
+                part[at++] = (byte)importedId.Length;
+                importedId.CopyTo(part[at..]);
+                at += importedId.Length;
             }
 
             _number = entry.Number.Value;
@@ -75,7 +75,7 @@ public sealed class MaildropPartWriter(MaildropSnapshot snapshot)
 public sealed class MaildropPartReader
 {
     private readonly ImmutableArray<MessageEntry>.Builder _messages = ImmutableArray.CreateBuilder<MessageEntry>();
-    private readonly ForeignUniqueIds.Builder _foreign = new();
+    private readonly ForeignUniqueIds.Builder _importedIds = new();
     private long _number;
     private long _body;
 
@@ -101,7 +101,7 @@ public sealed class MaildropPartReader
 
     /// <summary>Builds the snapshot. Call it once, after the last part.</summary>
     public MaildropSnapshot ToSnapshot(MailboxId mailbox, long generation) =>
-        new(mailbox, generation, _messages.DrainToImmutable(), _foreign.Build());
+        new(mailbox, generation, _messages.DrainToImmutable(), _importedIds.Build());
 
     private bool TryReadOne(ref ReadOnlySpan<byte> part)
     {
@@ -139,7 +139,7 @@ public sealed class MaildropPartReader
         }
 
         var length = part[0];
-        _foreign.Add(new MessageNumber(_number), part.Slice(1, length));
+        _importedIds.Add(new MessageNumber(_number), part.Slice(1, length));
         part = part[(1 + length)..];
         return true;
     }

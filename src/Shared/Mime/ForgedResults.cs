@@ -30,7 +30,7 @@ public sealed class ForgedResults : IHeaderFilter
     private int _readyFrom;
     private int _readyLength;
     private long _position;
-    private Place _place;
+    private ScanState _state;
 
     /// <param name="authservId">
     /// The authserv-id that this server writes in its own Authentication-Results fields.
@@ -40,7 +40,7 @@ public sealed class ForgedResults : IHeaderFilter
         _authservId = Encoding.UTF8.GetBytes(authservId);
     }
 
-    private enum Place : byte
+    private enum ScanState : byte
     {
         LineStart,
 
@@ -59,7 +59,7 @@ public sealed class ForgedResults : IHeaderFilter
     }
 
     /// <summary>Whether the header has ended and all output has been read.</summary>
-    public bool IsOver => _place == Place.Over && _readyLength == 0;
+    public bool IsOver => _state == ScanState.Over && _readyLength == 0;
 
     /// <summary>The number of fields that were removed.</summary>
     public int Fields { get; private set; }
@@ -79,13 +79,14 @@ public sealed class ForgedResults : IHeaderFilter
         while (!octets.IsEmpty)
         {
             var length = 1;
-            if (_place is Place.Kept or Place.Forged or Place.Over)
+            if (_state is ScanState.Kept or ScanState.Forged or ScanState.Over)
             {
                 // In these states, only the end of the line matters.
-                var lineFeed = _place == Place.Over ? -1 : octets.IndexOf((byte)'\n');
+                var lineFeed = _state == ScanState.Over ? -1 : octets.IndexOf((byte)'\n');
                 length = lineFeed < 0 ? octets.Length : lineFeed + 1;
-                Keep(_place == Place.Forged ? [] : octets[..length]);
-                _place = lineFeed < 0 ? _place : _place == Place.Kept ? Place.LineStart : Place.ForgedLineStart;
+                Keep(_state == ScanState.Forged ? [] : octets[..length]);
+                _state = lineFeed < 0 ? _state : _state == ScanState.Kept
+                    ? ScanState.LineStart : ScanState.ForgedLineStart;
             }
             else
             {
@@ -112,30 +113,30 @@ public sealed class ForgedResults : IHeaderFilter
     {
         Reserve(_heldLength);
         Judge(isWhole: true);
-        _place = Place.Over;
+        _state = ScanState.Over;
     }
 
     private void Step(byte octet)
     {
-        switch (_place)
+        switch (_state)
         {
-            case Place.Held:
+            case ScanState.Held:
                 Hold(octet);
                 break;
-            case Place.HeldLineStart when octet is (byte)' ' or (byte)'\t':
-                _place = Place.Held;
+            case ScanState.HeldLineStart when octet is (byte)' ' or (byte)'\t':
+                _state = ScanState.Held;
                 Hold(octet);
                 break;
-            case Place.HeldLineStart:
+            case ScanState.HeldLineStart:
                 Judge(isWhole: true);
                 StartLine(octet);
                 break;
-            case Place.ForgedLineStart when octet is (byte)' ' or (byte)'\t':
-                _place = Place.Forged;
+            case ScanState.ForgedLineStart when octet is (byte)' ' or (byte)'\t':
+                _state = ScanState.Forged;
                 break;
-            case Place.LineStartCr:
+            case ScanState.LineStartCr:
                 Keep([octet]);
-                _place = octet == (byte)'\n' ? Place.Over : Place.Kept;
+                _state = octet == (byte)'\n' ? ScanState.Over : ScanState.Kept;
                 break;
             default:
                 StartLine(octet);
@@ -151,17 +152,17 @@ public sealed class ForgedResults : IHeaderFilter
         }
         else if (octet is (byte)'a' or (byte)'A')
         {
-            _place = Place.Held;
+            _state = ScanState.Held;
             Hold(octet);
         }
         else
         {
             Keep([octet]);
-            _place = octet switch
+            _state = octet switch
             {
-                (byte)'\n' => Place.Over,
-                (byte)'\r' => Place.LineStartCr,
-                _ => Place.Kept,
+                (byte)'\n' => ScanState.Over,
+                (byte)'\r' => ScanState.LineStartCr,
+                _ => ScanState.Kept,
             };
         }
     }
@@ -172,19 +173,19 @@ public sealed class ForgedResults : IHeaderFilter
         if (_valueAt == 0 && !IsName(octet))
         {
             Release();
-            _place = octet == (byte)'\n' ? Place.LineStart : Place.Kept;
+            _state = octet == (byte)'\n' ? ScanState.LineStart : ScanState.Kept;
         }
         else if (octet == (byte)'\n')
         {
-            _place = Place.HeldLineStart;
+            _state = ScanState.HeldLineStart;
         }
 
         if (_heldLength == HeldMax)
         {
-            var isLineEnd = _place == Place.HeldLineStart;
+            var isLineEnd = _state == ScanState.HeldLineStart;
             var isForged = Judge(isWhole: false);
-            _place = isForged ? (isLineEnd ? Place.ForgedLineStart : Place.Forged)
-                : isLineEnd ? Place.LineStart : Place.Kept;
+            _state = isForged ? (isLineEnd ? ScanState.ForgedLineStart : ScanState.Forged)
+                : isLineEnd ? ScanState.LineStart : ScanState.Kept;
         }
     }
 

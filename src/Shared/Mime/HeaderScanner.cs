@@ -25,7 +25,7 @@ public sealed class HeaderScanner
     private readonly ImmutableArray<byte[]> _localHosts;
     private readonly byte[] _word = new byte[FieldNameOctetsMax];
     private int _wordLength;
-    private Place _place;
+    private ScanState _state;
     private long _position;
     private long _lineStart;
     private long _start;
@@ -51,7 +51,7 @@ public sealed class HeaderScanner
         _localHosts = [.. localHostNames.Select(Encoding.UTF8.GetBytes)];
     }
 
-    private enum Place : byte
+    private enum ScanState : byte
     {
         LineStart,
         LineStartCr,
@@ -66,7 +66,7 @@ public sealed class HeaderScanner
     }
 
     /// <summary>Whether the header section has ended.</summary>
-    public bool IsComplete => _place == Place.Done;
+    public bool IsComplete => _state == ScanState.Done;
 
     /// <summary>
     /// The header's length in bytes, including the empty line. Until that line arrives, it is the length so far.
@@ -104,7 +104,7 @@ public sealed class HeaderScanner
     /// <summary>Whether this header, or that of any part, has the type text/calendar.</summary>
     internal bool HasCalendarPart => _calendar.IsFound;
 
-    private HeaderEnd End => _place == Place.Done ? _end : EndHere();
+    private HeaderEnd End => _state == ScanState.Done ? _end : EndHere();
 
     /// <param name="octets">The next bytes of the message, without dot-stuffing.</param>
     public void Add(ReadOnlySpan<byte> octets)
@@ -122,9 +122,9 @@ public sealed class HeaderScanner
 
     private void Scan(ReadOnlySpan<byte> octets)
     {
-        for (var i = 0; i < octets.Length && _place != Place.Done; i++)
+        for (var i = 0; i < octets.Length && _state != ScanState.Done; i++)
         {
-            if (_place == Place.Value)
+            if (_state == ScanState.Value)
             {
                 // This field's value is not needed, so skip to the end of the line.
                 var lineFeed = octets[i..].IndexOf((byte)'\n');
@@ -144,27 +144,27 @@ public sealed class HeaderScanner
 
     private void Step(byte octet)
     {
-        switch (_place)
+        switch (_state)
         {
-            case Place.LineStart:
+            case ScanState.LineStart:
                 StartLine(octet);
                 break;
-            case Place.LineStartCr when octet == (byte)'\n':
+            case ScanState.LineStartCr when octet == (byte)'\n':
                 EndByEmptyLine();
                 break;
-            case Place.LineStartCr:
+            case ScanState.LineStartCr:
                 MeetNoField(octet);
                 break;
-            case Place.ByteOrderMark:
+            case ScanState.ByteOrderMark:
                 StepByteOrderMark(octet);
                 break;
-            case Place.Postmark:
+            case ScanState.Postmark:
                 StepPostmark(octet);
                 break;
-            case Place.Name or Place.NameBlank:
+            case ScanState.Name or ScanState.NameBlank:
                 StepName(octet);
                 break;
-            case Place.Received or Place.ReceivedQuoted:
+            case ScanState.Received or ScanState.ReceivedQuoted:
                 StepReceived(octet);
                 break;
             default:
@@ -178,22 +178,22 @@ public sealed class HeaderScanner
         switch (octet)
         {
             case (byte)'\r':
-                _place = Place.LineStartCr;
+                _state = ScanState.LineStartCr;
                 break;
             case (byte)'\n':
                 EndByEmptyLine();
                 break;
             case (byte)' ' or (byte)'\t' when _lineStart > _start:
                 // Folding white space continues the value from the previous line (RFC 5322 §2.2.3).
-                _place = _isInReceived ? Place.Received : Place.Value;
+                _state = _isInReceived ? ScanState.Received : ScanState.Value;
                 break;
             case 0xEF when _position == 1:
-                _place = Place.ByteOrderMark;
+                _state = ScanState.ByteOrderMark;
                 break;
             default:
                 _isInReceived = false;
                 _wordLength = 0;
-                _place = Place.Name;
+                _state = ScanState.Name;
                 StepName(octet);
                 break;
         }
@@ -239,15 +239,16 @@ public sealed class HeaderScanner
         else if (octet is (byte)' ' or (byte)'\t' && _wordLength > 0)
         {
             // obs-optional: white space before the colon (RFC 5322 §4.5.8).
-            _place = Place.NameBlank;
+            _state = ScanState.NameBlank;
         }
-        else if (_place == Place.NameBlank && _lineStart == _start && Postmark.IsBegin(_word.AsSpan(0, _wordLength)))
+        else if (_state == ScanState.NameBlank && _lineStart == _start
+            && Postmark.IsBegin(_word.AsSpan(0, _wordLength)))
         {
-            _place = Place.Postmark;
+            _state = ScanState.Postmark;
             _wordLength = 0;
             StepPostmark(octet);
         }
-        else if (_place == Place.NameBlank || _wordLength == _word.Length
+        else if (_state == ScanState.NameBlank || _wordLength == _word.Length
             || (octet < 0x80 && !AsciiSets.FieldName.Contains(octet)))
         {
             MeetNoField(octet);
@@ -260,13 +261,13 @@ public sealed class HeaderScanner
 
     private void StartValue(ReadOnlySpan<byte> name)
     {
-        _place = Place.Value;
+        _state = ScanState.Value;
         var known = HeaderFindings.Which(name);
         _findings.Known |= known;
         if (known == KnownFields.Received)
         {
             _findings.ReceivedFields++;
-            _place = Place.Received;
+            _state = ScanState.Received;
             _isInReceived = true;
             _isAfterBy = false;
             _isByFound = false;
@@ -297,18 +298,18 @@ public sealed class HeaderScanner
 
         switch (octet)
         {
-            case (byte)'\\' when _commentDepth > 0 || _place == Place.ReceivedQuoted:
+            case (byte)'\\' when _commentDepth > 0 || _state == ScanState.ReceivedQuoted:
                 _isQuotedPair = true;
                 break;
             case (byte)'"' when _commentDepth == 0:
                 EndWord();
-                _place = _place == Place.Received ? Place.ReceivedQuoted : Place.Received;
+                _state = _state == ScanState.Received ? ScanState.ReceivedQuoted : ScanState.Received;
                 break;
-            case (byte)'(' when _place == Place.Received:
+            case (byte)'(' when _state == ScanState.Received:
                 EndWord();
                 _commentDepth++;
                 break;
-            case (byte)')' when _place == Place.Received && _commentDepth > 0:
+            case (byte)')' when _state == ScanState.Received && _commentDepth > 0:
                 _commentDepth--;
                 break;
             default:
@@ -319,7 +320,7 @@ public sealed class HeaderScanner
 
     private void StepReceivedWord(byte octet)
     {
-        if (_commentDepth > 0 || _place == Place.ReceivedQuoted)
+        if (_commentDepth > 0 || _state == ScanState.ReceivedQuoted)
         {
             return;
         }
@@ -389,7 +390,7 @@ public sealed class HeaderScanner
 
     private void EndLine()
     {
-        _place = Place.LineStart;
+        _state = ScanState.LineStart;
         _lineStart = _position;
     }
 
@@ -411,7 +412,7 @@ public sealed class HeaderScanner
 
         _stray = _lineStart;
         _beforeStray = _findings;
-        _place = Place.Value;
+        _state = ScanState.Value;
         if (octet == (byte)'\n')
         {
             EndLine();
@@ -426,7 +427,8 @@ public sealed class HeaderScanner
             return EndOfText(_stray, _beforeStray);
         }
 
-        var isInField = _place is Place.LineStart or Place.Value or Place.Received or Place.ReceivedQuoted;
+        var isInField =
+            _state is ScanState.LineStart or ScanState.Value or ScanState.Received or ScanState.ReceivedQuoted;
         return isInField && _findings.Known != KnownFields.None
             ? new(_position, _start, _findings, null, IsFold: false)
             : EndOfText(isInField ? _position : _lineStart, _findings);
@@ -440,7 +442,7 @@ public sealed class HeaderScanner
     private void Complete(in HeaderEnd end)
     {
         _end = end;
-        _place = Place.Done;
+        _state = ScanState.Done;
     }
 
     /// <param name="MissingAt">The offset of a missing empty line or folding space; null if nothing is missing.</param>

@@ -58,8 +58,8 @@ public struct Pop3Listing
     {
         Utf8Formatter.TryFormat(index + 1, destination, out var length);
         destination[length++] = (byte)' ';
-        var foreign = _kind == Pop3ListingKind.UniqueId ? maildrop.ForeignUniqueIdOf(index) : default;
-        if (foreign.IsEmpty)
+        var importedId = _kind == Pop3ListingKind.UniqueId ? maildrop.ForeignUniqueIdOf(index) : default;
+        if (importedId.IsEmpty)
         {
             var value = _kind == Pop3ListingKind.Scan
                 ? maildrop.OctetsOf(index)
@@ -69,8 +69,8 @@ public struct Pop3Listing
         }
         else
         {
-            foreign.CopyTo(destination[length..]);
-            length += foreign.Length;
+            importedId.CopyTo(destination[length..]);
+            length += importedId.Length;
         }
 
         "\r\n"u8.CopyTo(destination[length..]);

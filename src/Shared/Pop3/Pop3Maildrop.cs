@@ -41,8 +41,8 @@ internal sealed class Pop3Maildrop
     /// <summary>
     /// Returns the unique-id imported from another server. If it is empty, the message's number is used.
     /// </summary>
-    public ReadOnlySpan<byte> ForeignUniqueIdOf(int index) => Snapshot.ForeignUniqueIds is { } foreign
-        ? foreign.Of(Snapshot.Messages[index].Number)
+    public ReadOnlySpan<byte> ForeignUniqueIdOf(int index) => Snapshot.ForeignUniqueIds is { } importedIds
+        ? importedIds.Of(Snapshot.Messages[index].Number)
         : default;
 
     public bool IsMarked(int index) => _marks is not null && (_marks[index >> 6] & (1UL << index)) != 0;

@@ -10,9 +10,9 @@ public struct TopLimiter(int? bodyLines)
     private readonly bool _isLimited = bodyLines is not null;
     private int _linesLeft = bodyLines ?? 0;
     private bool _inBody;
-    private LinePlace _place;
+    private LineState _state;
 
-    private enum LinePlace : byte
+    private enum LineState : byte
     {
         Start,
         StartCr,
@@ -38,7 +38,7 @@ public struct TopLimiter(int? bodyLines)
             var line = lineFeed < 0 ? rest : rest[..lineFeed];
             if (!line.IsEmpty)
             {
-                _place = _place == LinePlace.Start && line.SequenceEqual("\r"u8) ? LinePlace.StartCr : LinePlace.Inside;
+                _state = _state == LineState.Start && line.SequenceEqual("\r"u8) ? LineState.StartCr : LineState.Inside;
             }
 
             taken += line.Length;
@@ -60,9 +60,9 @@ public struct TopLimiter(int? bodyLines)
         }
         else
         {
-            _inBody = _place != LinePlace.Inside;
+            _inBody = _state != LineState.Inside;
         }
 
-        _place = LinePlace.Start;
+        _state = LineState.Start;
     }
 }

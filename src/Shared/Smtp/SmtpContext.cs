@@ -102,7 +102,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     public bool IsShortOfResources { get; set; }
 
     /// <summary>Whether the store is unavailable, as last reported by the driver.</summary>
-    public bool IsStoreAway { get; set; }
+    public bool IsStoreUnavailable { get; set; }
 
     /// <summary>
     /// Whether MAIL must be rejected for lack of resources. If the greeting was already such a rejection, this holds
@@ -367,7 +367,8 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     }
 
     /// <summary>
-    /// Fails the transaction and discards the chunk; <see cref="TellChunkRefusal"/> then sends the reply. Later chunks
+    /// Fails the transaction and discards the chunk; <see cref="ReportChunkRefusal"/> then sends the reply. Later
+    /// chunks
     /// of the message get the same reply, until LAST or a new transaction.
     /// </summary>
     public void RefuseChunk(
@@ -383,7 +384,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
         Ask(new SmtpEffect.ReceiveChunk(transaction, octets, isLast, Keep: false), continuation);
     }
 
-    public void TellChunkRefusal()
+    public void ReportChunkRefusal()
     {
         var refusal = _chunkRefusal ?? throw new UnreachableException();
         _chunkRefusal = null;

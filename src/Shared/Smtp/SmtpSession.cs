@@ -94,7 +94,7 @@ public sealed class SmtpSession
     /// </summary>
     public bool IsStoreAway
     {
-        set => _context.IsStoreAway = value;
+        set => _context.IsStoreUnavailable = value;
     }
 
     /// <summary>Sends the greeting (RFC 5321 §3.1).</summary>

@@ -14,11 +14,11 @@ public sealed class TermQuery
     public const int AlternativesMost = 64;
 
     /// <summary>The maximum number of terms in one alternative. More terms would barely narrow the result.</summary>
-    private const int TogetherMost = 32;
+    private const int TogetherMax = 32;
 
     private TermQuery(IReadOnlyList<ImmutableArray<int>> alternatives)
     {
-        var each = Math.Min(TogetherMost, TermsMost / Math.Max(alternatives.Count, 1));
+        var each = Math.Min(TogetherMax, TermsMost / Math.Max(alternatives.Count, 1));
         Alternatives = [.. alternatives.Select(terms => Thinned(terms, each))];
     }
 
@@ -59,6 +59,6 @@ public sealed class TermQuery
     /// <summary>
     /// Picks evenly spaced terms, including the last, because similar strings often differ only at the end.
     /// </summary>
-    private static ImmutableArray<int> Thinned(ImmutableArray<int> terms, int most) => terms.Length <= most
-        ? terms : [.. Enumerable.Range(0, most).Select(at => terms[at * (terms.Length - 1) / (most - 1)])];
+    private static ImmutableArray<int> Thinned(ImmutableArray<int> terms, int max) => terms.Length <= max
+        ? terms : [.. Enumerable.Range(0, max).Select(at => terms[at * (terms.Length - 1) / (max - 1)])];
 }

@@ -97,10 +97,10 @@ public sealed class TraceBlockWriter(DateTimeOffset start)
     /// <summary>Makes room for the largest possible event, at ten bytes per number and three per character.</summary>
     private void Reserve()
     {
-        const int most = 1 + (9 * 10) + (5 * 3 * TraceEvent.TextLengthMax);
-        if (_octets.Length - _length < most)
+        const int max = 1 + (9 * 10) + (5 * 3 * TraceEvent.TextLengthMax);
+        if (_octets.Length - _length < max)
         {
-            Array.Resize(ref _octets, Math.Max(_octets.Length * 2, _length + most));
+            Array.Resize(ref _octets, Math.Max(_octets.Length * 2, _length + max));
         }
     }
 }

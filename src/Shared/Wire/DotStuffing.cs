@@ -10,9 +10,9 @@ namespace MailCluster.Shared.Wire;
 /// </summary>
 public struct DotUnstuffer
 {
-    private Place _place;
+    private ScanState _state;
 
-    private enum Place : byte
+    private enum ScanState : byte
     {
         LineStart,
         LineStartDot,
@@ -29,32 +29,32 @@ public struct DotUnstuffer
         written = 0;
         while (consumed < input.Length)
         {
-            if (_place >= Place.Inside)
+            if (_state >= ScanState.Inside)
             {
                 CopyToNextDotLine(input, output, ref consumed, ref written);
                 continue;
             }
 
             var octet = input[consumed++];
-            switch (_place)
+            switch (_state)
             {
-                case Place.LineStart when octet == (byte)'.':
-                    _place = Place.LineStartDot;
+                case ScanState.LineStart when octet == (byte)'.':
+                    _state = ScanState.LineStartDot;
                     break;
-                case Place.LineStartDot when octet == (byte)'\r':
-                    _place = Place.LineStartDotCr;
+                case ScanState.LineStartDot when octet == (byte)'\r':
+                    _state = ScanState.LineStartDotCr;
                     break;
-                case Place.LineStartDotCr when octet == (byte)'\n':
-                    _place = Place.LineStart;
+                case ScanState.LineStartDotCr when octet == (byte)'\n':
+                    _state = ScanState.LineStart;
                     return true;
-                case Place.LineStartDotCr:
+                case ScanState.LineStartDotCr:
                     output[written++] = (byte)'\r';
-                    _place = Place.InsideCr;
+                    _state = ScanState.InsideCr;
                     consumed--;
                     break;
                 default:
                     output[written++] = octet;
-                    _place = octet == (byte)'\r' ? Place.InsideCr : Place.Inside;
+                    _state = octet == (byte)'\r' ? ScanState.InsideCr : ScanState.Inside;
                     break;
             }
         }
@@ -90,11 +90,11 @@ public struct DotUnstuffer
         rest[..run].CopyTo(output[written..]);
         if (EndsWithCrLf(rest[..run]))
         {
-            _place = Place.LineStart;
+            _state = ScanState.LineStart;
         }
         else
         {
-            _place = rest[run - 1] == (byte)'\r' ? Place.InsideCr : Place.Inside;
+            _state = rest[run - 1] == (byte)'\r' ? ScanState.InsideCr : ScanState.Inside;
         }
 
         consumed += run;
@@ -102,7 +102,7 @@ public struct DotUnstuffer
     }
 
     private readonly bool EndsWithCrLf(ReadOnlySpan<byte> run) =>
-        run[^1] == (byte)'\n' && (run.Length > 1 ? run[^2] == (byte)'\r' : _place == Place.InsideCr);
+        run[^1] == (byte)'\n' && (run.Length > 1 ? run[^2] == (byte)'\r' : _state == ScanState.InsideCr);
 }
 
 /// <summary>

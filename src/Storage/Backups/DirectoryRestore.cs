@@ -229,7 +229,7 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
 
         if (found is null)
         {
-            if (await session.IsTakenAsync(domain.Id, user.LocalPart).ConfigureAwait(false))
+            if (await session.IsNameInUseAsync(domain.Id, user.LocalPart).ConfigureAwait(false))
             {
                 return new(null, Obstacle: "the address is an alias now");
             }

@@ -27,7 +27,7 @@ internal sealed record SavedPolicy(SavedSender[] Senders, long? KeepFor)
             return null;
         }
 
-        var (table, column, id) = SenderListStore.PlaceOf(owner);
+        var (table, column, id) = SenderListStore.OwnerColumnOf(owner);
         var senders = await backup.ListAsync(
             $"SELECT pattern, allows, added FROM {table} WHERE {column} = $1",
             static row => new SavedSender(row.Text(0), row.Number(1) != 0, row.Number(2)), id).ConfigureAwait(false);
@@ -39,7 +39,7 @@ internal sealed record SavedPolicy(SavedSender[] Senders, long? KeepFor)
 
     private async ValueTask InsertAsync(ISqlSession session, ListOwner owner)
     {
-        var (table, column, id) = SenderListStore.PlaceOf(owner);
+        var (table, column, id) = SenderListStore.OwnerColumnOf(owner);
         await session.InsertAsync(
             table,
             [

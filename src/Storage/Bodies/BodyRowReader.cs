@@ -62,7 +62,7 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
                 ? [only] : []
             : await rows.ListAsync(
                 [.. wanted.Select(static each => each.Body.Value)],
-                wanted.Aggregate(0, static (most, each) => Math.Max(most, each.Octets)), cancellationToken)
+                wanted.Aggregate(0, static (max, each) => Math.Max(max, each.Octets)), cancellationToken)
                 .ConfigureAwait(false);
         var count = 0;
         for (; count < wanted.Length && found.FirstOrDefault(IsNext) is { } row; count++)

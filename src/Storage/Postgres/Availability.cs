@@ -10,9 +10,9 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     private readonly Lock _gate = new();
     private readonly Dictionary<object, (string Fault, bool IsAway)> _faults = [];
     private string? _fault;
-    private bool _isAway;
+    private bool _isUnavailable;
     private bool _isNodeLost;
-    private string? _setBack;
+    private string? _rollback;
     private bool _isUnreachable;
     private long _logged;
     private bool _isRecoveryDue;
@@ -21,7 +21,7 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     public string? Fault => Volatile.Read(ref _fault);
 
     /// <summary>True if the database does not respond at all.</summary>
-    public bool IsAway => Volatile.Read(ref _isAway);
+    public bool IsUnavailable => Volatile.Read(ref _isUnavailable);
 
     /// <summary>
     /// True if the last attempt to connect failed, so other callers can fail fast. Set by the change feed, which probes
@@ -37,16 +37,16 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     public bool IsNodeLost => Volatile.Read(ref _isNodeLost);
 
     /// <summary>True if the database has lost commits of any node. The node then stops writing permanently.</summary>
-    public bool IsSetBack => Volatile.Read(ref _setBack) is not null;
+    public bool IsRolledBack => Volatile.Read(ref _rollback) is not null;
 
-    public void Fails(object who, string fault, bool isAway)
+    public void Fails(object who, string fault, bool isUnavailable)
     {
         lock (_gate)
         {
-            var (wasFailing, wasAway) = (_faults.Count > 0, _isAway);
-            _faults[who] = (fault, isAway);
+            var (wasFailing, wasUnavailable) = (_faults.Count > 0, _isUnavailable);
+            _faults[who] = (fault, isUnavailable);
             Judge();
-            if (_isAway && !wasAway)
+            if (_isUnavailable && !wasUnavailable)
             {
                 PostgresLog.Away(log, fault);
             }
@@ -65,14 +65,14 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     {
         lock (_gate)
         {
-            var wasAway = _isAway;
+            var wasUnavailable = _isUnavailable;
             if (!_faults.Remove(who))
             {
                 return;
             }
 
             Judge();
-            if (wasAway && !_isAway)
+            if (wasUnavailable && !_isUnavailable)
             {
                 PostgresLog.Back(log);
             }
@@ -85,14 +85,14 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     }
 
     /// <param name="fault">Describes what was lost and what to do.</param>
-    public void SetBack(string fault)
+    public void ReportRollback(string fault)
     {
         lock (_gate)
         {
-            if (_setBack is null)
+            if (_rollback is null)
             {
                 History.HistoryLog.SetBack(log, fault);
-                Volatile.Write(ref _setBack, fault);
+                Volatile.Write(ref _rollback, fault);
                 Judge();
             }
         }
@@ -125,16 +125,16 @@ internal sealed class Availability(TimeProvider time, ILogger log)
     private void Judge()
     {
         string? fault = null;
-        var isAway = false;
+        var isUnavailable = false;
         foreach (var (text, away) in _faults.Values)
         {
             fault ??= text;
-            isAway |= away;
+            isUnavailable |= away;
         }
 
-        Volatile.Write(ref _isAway, isAway || _setBack is not null);
+        Volatile.Write(ref _isUnavailable, isUnavailable || _rollback is not null);
         Volatile.Write(
             ref _fault,
-            _setBack ?? (_isNodeLost ? "This node was declared down or replaced, and has stopped writing." : fault));
+            _rollback ?? (_isNodeLost ? "This node was declared down or replaced, and has stopped writing." : fault));
     }
 }

@@ -12,12 +12,12 @@ internal static class BackoffSql
     {
         switch (operation)
         {
-            case StoreOperation.NoteTrouble { Trouble: var trouble }:
+            case StoreOperation.NoteTrouble { Trouble: var failure }:
                 yield return (OutboundSql.NoteTrouble,
                 [
-                    trouble.Domain, (long)trouble.Failures, trouble.Since.ToUnixTimeMilliseconds(),
-                    trouble.NextAttempt.ToUnixTimeMilliseconds(), SpoolText.Storable(trouble.Host),
-                    SpoolText.Storable(trouble.Answer),
+                    failure.Domain, (long)failure.Failures, failure.Since.ToUnixTimeMilliseconds(),
+                    failure.NextAttempt.ToUnixTimeMilliseconds(), SpoolText.Storable(failure.Host),
+                    SpoolText.Storable(failure.Answer),
                 ]);
                 break;
             case StoreOperation.ClearTrouble cleared:

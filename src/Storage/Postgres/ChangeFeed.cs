@@ -58,13 +58,13 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
     /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
-    public async ValueTask TellOfDirectoryAsync(
+    public async ValueTask NotifyDirectoryChangeAsync(
         NpgsqlConnection connection, string domain, CancellationToken cancellationToken) =>
         _ = await Sql.RunAsync(
             connection, "SELECT pg_notify($1, $2)", cancellationToken, DirectoryChannel, $"{_self} {domain}")
             .ConfigureAwait(false);
 
-    public async ValueTask TellOfQuotaAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
+    public async ValueTask NotifyQuotaAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
         _ = await Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuotaChannel, _self + " ")
             .ConfigureAwait(false);
 
@@ -93,7 +93,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
             {
                 await using var connection = await ConnectAsync().ConfigureAwait(false);
 
-                connection.Notification += (_, told) => Told(told.Channel, told.Payload);
+                connection.Notification += (_, notification) =>
+                    OnNotification(notification.Channel, notification.Payload);
                 _ = await Sql.RunAsync(
                     connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}; LISTEN {QuestionsChannel}",
                     _stop.Token).ConfigureAwait(false);
@@ -118,7 +119,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
                 }
 
                 _availability.IsUnreachable = true;
-                _availability.Fails(this, PostgresErrors.Text(thrown), isAway: true);
+                _availability.Fails(this, PostgresErrors.Text(thrown), isUnavailable: true);
                 wasListening = false;
                 await PauseAsync(pause).ConfigureAwait(false);
                 pause = TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, _options.ProbeInterval.Ticks));
@@ -128,9 +129,9 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     private async Task<NpgsqlConnection> ConnectAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        patience.CancelAfter(_options.Silence * 2);
-        return await Volatile.Read(ref _source).OpenAsync(patience.Token).ConfigureAwait(false);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        timeout.CancelAfter(_options.Silence * 2);
+        return await Volatile.Read(ref _source).OpenAsync(timeout.Token).ConfigureAwait(false);
     }
 
     private async Task ListenAsync(NpgsqlConnection connection)
@@ -169,7 +170,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         }
     }
 
-    private void Told(string channel, string payload)
+    private void OnNotification(string channel, string payload)
     {
         var space = payload.IndexOf(' ', StringComparison.Ordinal);
         if (space < 0 || payload.AsSpan(0, space).SequenceEqual(_self))

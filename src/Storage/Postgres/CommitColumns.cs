@@ -126,8 +126,8 @@ internal sealed class CommitColumns
     public readonly List<long> SentAccount = [];
     public readonly List<long> SentHour = [];
     public readonly List<long> SentRecipients = [];
-    public readonly List<long> SentHourMost = [];
-    public readonly List<long> SentDayMost = [];
+    public readonly List<long> SentHourMax = [];
+    public readonly List<long> SentDayMax = [];
 
     public readonly List<long> DeferId = [];
     public readonly List<int> DeferAttempts = [];
@@ -180,7 +180,7 @@ internal sealed class CommitColumns
         SpoolDestination.Clear, SpoolTenant.Clear, SpoolMarks.Clear, SpoolForwardedBy.Clear,
         SpoolOrigin.Clear, SpoolRoute.Clear, SpoolAliasTarget.Clear,
         MarkId.Clear, MarkAdded.Clear, MarkRemoved.Clear, SentAccount.Clear,
-        SentHour.Clear, SentRecipients.Clear, SentHourMost.Clear, SentDayMost.Clear, DeferId.Clear,
+        SentHour.Clear, SentRecipients.Clear, SentHourMax.Clear, SentDayMax.Clear, DeferId.Clear,
         DeferAttempts.Clear, DeferNext.Clear, DeferError.Clear, DeleteMailbox.Clear, DeleteFolder.Clear,
         DeleteNumber.Clear, DeleteModSeq.Clear, RemovalMailbox.Clear, RemovalFolder.Clear, RemovalModSeq.Clear,
         RemovalCount.Clear, Warned.Clear, RearmMailbox.Clear, RearmBelow.Clear, RaiseMailbox.Clear, RaiseFolder.Clear,

@@ -61,7 +61,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     public long Position => Volatile.Read(ref _position);
 
     /// <summary>Null unless the database has lost commits of this connection. Once set, it is never cleared.</summary>
-    public string? SetBack { get; private set; }
+    public string? Rollback { get; private set; }
 
     /// <summary>
     /// Sets the connection source and the node identity. Call it before first use or between commits.
@@ -76,9 +76,9 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     /// <summary>Opens the connection if necessary. Returns null on success, otherwise the error.</summary>
     public async Task<string?> OpenAsync()
     {
-        if (_connection is not null || SetBack is not null)
+        if (_connection is not null || Rollback is not null)
         {
-            return SetBack;
+            return Rollback;
         }
 
         var opened = await ConnectAsync().ConfigureAwait(false);
@@ -103,7 +103,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
             if (!Knows(_token))
             {
                 await opened.Connection.DisposeAsync().ConfigureAwait(false);
-                return SetBack;
+                return Rollback;
             }
 
             Use(opened.Connection, opened.Statements!);
@@ -231,7 +231,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     {
         if (token < _position)
         {
-            SetBack = History.CommitWitness.Describe(new(_node.Id.Value, lane, _position), Math.Max(token, 0));
+            Rollback = History.CommitWitness.Describe(new(_node.Id.Value, lane, _position), Math.Max(token, 0));
             return false;
         }
 
@@ -271,12 +271,12 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         CommitStatements? prepared = null;
         try
         {
-            using var patience = new CancellationTokenSource(silence * 2);
-            connection = await _source.OpenAsync(patience.Token).ConfigureAwait(false);
+            using var timeout = new CancellationTokenSource(silence * 2);
+            connection = await _source.OpenAsync(timeout.Token).ConfigureAwait(false);
             await using var settings = new NpgsqlCommand(Settings, connection);
-            _ = await settings.ExecuteNonQueryAsync(patience.Token).ConfigureAwait(false);
+            _ = await settings.ExecuteNonQueryAsync(timeout.Token).ConfigureAwait(false);
             prepared = statements();
-            await prepared.PrepareAsync(connection, patience.Token).ConfigureAwait(false);
+            await prepared.PrepareAsync(connection, timeout.Token).ConfigureAwait(false);
             return (connection, prepared, null);
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown) || thrown is OperationCanceledException)

@@ -105,7 +105,7 @@ internal sealed class CommitQueue : ICommitter
     }
 
     /// <summary>Waits until the lane's writer may have work, or until the timeout.</summary>
-    public Task WaitAsync(int lane, TimeSpan patience) => _lanes[lane].Signal.WaitAsync(patience);
+    public Task WaitAsync(int lane, TimeSpan timeout) => _lanes[lane].Signal.WaitAsync(timeout);
 
     /// <summary>
     /// Takes complete write batches from the head of the lane, in order and up to the limits. A write batch that spans

@@ -83,7 +83,7 @@ internal sealed class CommitStatements : IDisposable
                 CommitSql.HoldSendingTenants, List(c.SentAccount))),
             (() => c.SentAccount.Count > 0, Command(
                 CommitSql.CountSent, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients),
-                List(c.SentHourMost), List(c.SentDayMost))),
+                List(c.SentHourMax), List(c.SentDayMax))),
         ];
         _trimRemoved = Command(CommitSql.TrimRemoved, List(c.RemovalMailbox), Value(options.Removed.OctetsMax), Now());
         _writeToken = Command(CommitSql.Token, Node(), Value(lane), _token, _looked);

@@ -74,9 +74,9 @@ internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, S
     }
 
     private static async Task<bool> IsOpenAsync(
-        Task<NpgsqlConnection> opening, TimeSpan patience, CancellationToken cancellationToken)
+        Task<NpgsqlConnection> opening, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        await ((Task)opening).WaitAsync(patience, cancellationToken)
+        await ((Task)opening).WaitAsync(timeout, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return opening.IsCompletedSuccessfully;
     }

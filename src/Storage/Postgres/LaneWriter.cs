@@ -19,7 +19,7 @@ internal sealed record WriterDependencies(
 /// arrive in the meantime form the next.
 /// </summary>
 internal sealed class LaneWriter(
-    int lane, CommitBatch batch, CommitConnection connection, WriterDependencies surroundings) : IAsyncDisposable
+    int lane, CommitBatch batch, CommitConnection connection, WriterDependencies dependencies) : IAsyncDisposable
 {
     private const int AttemptsMax = 4;
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
@@ -27,7 +27,7 @@ internal sealed class LaneWriter(
     private readonly List<CommitEntry> _taken = [];
     private readonly List<CommitUnit> _units = [];
     private string? _fault;
-    private bool _isAway;
+    private bool _isUnavailable;
     private bool _isOutOfSpace;
     private long _failedAt;
     private TimeSpan _pause;
@@ -40,7 +40,7 @@ internal sealed class LaneWriter(
     // While the database is unavailable, write batches fail fast during the backoff. Otherwise every write batch is
     // attempted.
     private bool IsPausing =>
-        _isAway && surroundings.Time.GetElapsedTime(_failedAt) < _pause;
+        _isUnavailable && dependencies.Time.GetElapsedTime(_failedAt) < _pause;
 
     /// <summary>Opens the connection before the writer starts. Returns null on success, otherwise the error.</summary>
     public async Task<string?> OpenAsync(DatabaseSource source, NodePeer node)
@@ -54,7 +54,7 @@ internal sealed class LaneWriter(
     {
         var taking = new Taking(source, node);
         Interlocked.Exchange(ref _taking, taking)?.Done.TrySetResult();
-        surroundings.Queue.Wake(lane);
+        dependencies.Queue.Wake(lane);
         if (_loop.IsCompleted)
         {
             taking.Done.TrySetResult();
@@ -75,12 +75,12 @@ internal sealed class LaneWriter(
 
     private async Task RunAsync()
     {
-        var queue = surroundings.Queue;
+        var queue = dependencies.Queue;
         while (true)
         {
             await TakeOverAsync().ConfigureAwait(false);
             while (Volatile.Read(ref _taking) is null && queue.TryTake(
-                lane, surroundings.Options.BatchOctetsMax, surroundings.Options.BatchUnitsMax, _taken,
+                lane, dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken,
                 out var claimed))
             {
                 await WriteTakenAsync().ConfigureAwait(false);
@@ -99,8 +99,8 @@ internal sealed class LaneWriter(
             }
 
             // While writes fail there may be no mail to show that they work again, so the writer probes.
-            var patience = _fault is null ? Timeout.InfiniteTimeSpan : Pause();
-            await queue.WaitAsync(lane, patience).ConfigureAwait(false);
+            var timeout = _fault is null ? Timeout.InfiniteTimeSpan : Pause();
+            await queue.WaitAsync(lane, timeout).ConfigureAwait(false);
             if (_fault is not null && Pause() == TimeSpan.Zero)
             {
                 await WriteAsync([]).ConfigureAwait(false);
@@ -119,7 +119,7 @@ internal sealed class LaneWriter(
 
     private TimeSpan Pause()
     {
-        var left = _pause - surroundings.Time.GetElapsedTime(_failedAt);
+        var left = _pause - dependencies.Time.GetElapsedTime(_failedAt);
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
@@ -162,7 +162,7 @@ internal sealed class LaneWriter(
                 await WriteAsync([.. _units], isBuilt: true).ConfigureAwait(false);
             }
 
-            surroundings.Queue.Ended(octets, at - from);
+            dependencies.Queue.Ended(octets, at - from);
         }
     }
 
@@ -173,10 +173,10 @@ internal sealed class LaneWriter(
     /// <param name="isBuilt">True if the write batches have already been added to the transaction.</param>
     private async Task WriteAsync(IReadOnlyList<CommitUnit> units, bool isBuilt = false)
     {
-        if (surroundings.Availability is { IsNodeLost: true } or { IsUnreachable: true } or { IsSetBack: true })
+        if (dependencies.Availability is { IsNodeLost: true } or { IsUnreachable: true } or { IsRolledBack: true })
         {
             // Restarts the backoff, so that the next probe does not run at once.
-            _failedAt = surroundings.Time.GetTimestamp();
+            _failedAt = dependencies.Time.GetTimestamp();
             Fail(units);
             return;
         }
@@ -191,8 +191,8 @@ internal sealed class LaneWriter(
         {
             if (await connection.OpenAsync().ConfigureAwait(false) is { } fault)
             {
-                SayIfSetBack();
-                Failing(fault, isAway: true);
+                ReportIfRolledBack();
+                Failing(fault, isUnavailable: true);
                 Fail(units);
                 return;
             }
@@ -217,16 +217,16 @@ internal sealed class LaneWriter(
 
                     break;
                 case CommitAttempt.NodeLost:
-                    surroundings.Availability.NodeLost();
+                    dependencies.Availability.NodeLost();
                     Fail(units);
                     return;
                 case CommitAttempt.Again again when attempts >= AttemptsMax:
-                    Failing(again.Reason, isAway: false);
+                    Failing(again.Reason, isUnavailable: false);
                     Fail(units);
                     return;
                 case CommitAttempt.Failed failed:
                     _isOutOfSpace = failed.IsOutOfSpace;
-                    Failing(failed.Reason, isAway: false);
+                    Failing(failed.Reason, isUnavailable: false);
                     Fail(units);
                     return;
             }
@@ -247,11 +247,11 @@ internal sealed class LaneWriter(
         var spoolChange = batch.SpoolChange;
         if (spoolChange != 0)
         {
-            surroundings.Spool.Begin();
+            dependencies.Spool.Begin();
         }
 
-        var started = surroundings.Time.GetTimestamp();
-        var attempt = await connection.CommitAsync(surroundings.Time.GetUtcNow().ToUnixTimeMilliseconds())
+        var started = dependencies.Time.GetTimestamp();
+        var attempt = await connection.CommitAsync(dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds())
             .ConfigureAwait(false);
         if (attempt is CommitAttempt.Unknown unknown)
         {
@@ -260,12 +260,12 @@ internal sealed class LaneWriter(
 
         if (spoolChange != 0)
         {
-            surroundings.Spool.End(attempt is CommitAttempt.Committed ? spoolChange : 0);
+            dependencies.Spool.End(attempt is CommitAttempt.Committed ? spoolChange : 0);
         }
 
         if (attempt is CommitAttempt.Committed && units.Count > 0)
         {
-            surroundings.Metrics.CommitSeconds.Record(surroundings.Time.GetElapsedTime(started).TotalSeconds);
+            dependencies.Metrics.CommitSeconds.Record(dependencies.Time.GetElapsedTime(started).TotalSeconds);
         }
 
         return attempt;
@@ -277,12 +277,12 @@ internal sealed class LaneWriter(
     /// </summary>
     private async Task<CommitAttempt> LookUpAsync(IReadOnlyList<CommitUnit> units, CommitAttempt.Unknown unknown)
     {
-        PostgresLog.OutcomeUnknown(surroundings.Log, units.Count, unknown.Reason);
+        PostgresLog.OutcomeUnknown(dependencies.Log, units.Count, unknown.Reason);
         while (true)
         {
             if (await connection.LookUpAsync().ConfigureAwait(false) is { } isIn)
             {
-                PostgresLog.OutcomeKnown(surroundings.Log, units.Count, isIn ? "committed" : "not committed");
+                PostgresLog.OutcomeKnown(dependencies.Log, units.Count, isIn ? "committed" : "not committed");
 
                 // An uncommitted batch is retried, unless one of its own values caused the failure.
                 return isIn ? new CommitAttempt.Committed()
@@ -290,29 +290,29 @@ internal sealed class LaneWriter(
                     : new CommitAttempt.Again(unknown.Reason);
             }
 
-            if (SayIfSetBack() is { } lost)
+            if (ReportIfRolledBack() is { } lost)
             {
                 return new CommitAttempt.Failed(lost);
             }
 
-            Failing(unknown.Reason, isAway: true);
-            if (surroundings.Queue.IsClosed)
+            Failing(unknown.Reason, isUnavailable: true);
+            if (dependencies.Queue.IsClosed)
             {
                 return new CommitAttempt.Failed(unknown.Reason);
             }
 
-            await Task.Delay(_pause, surroundings.Time).ConfigureAwait(false);
+            await Task.Delay(_pause, dependencies.Time).ConfigureAwait(false);
         }
     }
 
-    private string? SayIfSetBack()
+    private string? ReportIfRolledBack()
     {
-        if (connection.SetBack is { } lost)
+        if (connection.Rollback is { } lost)
         {
-            surroundings.Availability.SetBack(lost);
+            dependencies.Availability.ReportRollback(lost);
         }
 
-        return connection.SetBack;
+        return connection.Rollback;
     }
 
     private void Committed(IReadOnlyList<CommitUnit> units)
@@ -320,16 +320,16 @@ internal sealed class LaneWriter(
         if (_fault is not null)
         {
             _fault = null;
-            _isAway = false;
+            _isUnavailable = false;
             _isOutOfSpace = false;
             _pause = TimeSpan.Zero;
-            surroundings.Availability.Works(this);
+            dependencies.Availability.Works(this);
         }
 
         if (units.Count > 0)
         {
-            surroundings.Metrics.Commits.Add(1);
-            surroundings.Metrics.CommitUnits.Record(units.Count);
+            dependencies.Metrics.Commits.Add(1);
+            dependencies.Metrics.CommitUnits.Record(units.Count);
         }
 
         foreach (var unit in units)
@@ -365,8 +365,8 @@ internal sealed class LaneWriter(
             (unit.Guards.Any(guard => lost.Contains(guard.Shard)) ? failed : left).Add(unit);
         }
 
-        PostgresLog.Fenced(surroundings.Log, failed.Count, string.Join(' ', lost.Select(shard => shard.Number)));
-        surroundings.Metrics.UnitsFenced.Add(failed.Count);
+        PostgresLog.Fenced(dependencies.Log, failed.Count, string.Join(' ', lost.Select(shard => shard.Number)));
+        dependencies.Metrics.UnitsFenced.Add(failed.Count);
         foreach (var unit in failed)
         {
             End(unit, CommitOutcome.StoreFailed);
@@ -380,8 +380,8 @@ internal sealed class LaneWriter(
         // A user who reaches the sending limit is not an error worth logging, and neither is a repeated write.
         if (reason is not (OutboundSql.OverLimit or ReceiptSql.Repeated))
         {
-            StorageLog.UnitRefused(surroundings.Log, reason);
-            surroundings.Metrics.UnitsRefused.Add(1);
+            StorageLog.UnitRefused(dependencies.Log, reason);
+            dependencies.Metrics.UnitsRefused.Add(1);
         }
 
         End(unit, CommitOutcome.Refused);
@@ -389,21 +389,21 @@ internal sealed class LaneWriter(
 
     private void Fail(IReadOnlyList<CommitUnit> units)
     {
-        surroundings.Metrics.UnitsFailed.Add(units.Count);
+        dependencies.Metrics.UnitsFailed.Add(units.Count);
         foreach (var unit in units)
         {
             End(unit, _isOutOfSpace ? CommitOutcome.OutOfSpace : CommitOutcome.StoreFailed);
         }
     }
 
-    private void Failing(string fault, bool isAway)
+    private void Failing(string fault, bool isUnavailable)
     {
         _pause = _fault is null ? PauseMin : TimeSpan.FromTicks(
-            Math.Min(_pause.Ticks * 2, surroundings.Options.ProbeInterval.Ticks));
+            Math.Min(_pause.Ticks * 2, dependencies.Options.ProbeInterval.Ticks));
         _fault = fault;
-        _isAway = isAway;
-        _failedAt = surroundings.Time.GetTimestamp();
-        surroundings.Availability.Fails(this, fault, isAway);
+        _isUnavailable = isUnavailable;
+        _failedAt = dependencies.Time.GetTimestamp();
+        dependencies.Availability.Fails(this, fault, isUnavailable);
     }
 
     private void End(CommitUnit unit, CommitOutcome outcome)
@@ -415,7 +415,7 @@ internal sealed class LaneWriter(
         catch (Exception thrown)
         {
             // A bug in one commit callback must not stop all other mail.
-            StorageLog.ParticipantThrew(surroundings.Log, thrown);
+            StorageLog.ParticipantThrew(dependencies.Log, thrown);
         }
     }
 

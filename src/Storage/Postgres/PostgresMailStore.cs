@@ -94,10 +94,10 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     public string? Fault => _availability.Fault;
 
-    public bool IsAway => _availability.IsAway;
+    public bool IsAway => _availability.IsUnavailable;
 
     /// <summary>True if the database has lost commits, so that this node has stopped writing.</summary>
-    public bool IsSetBack => _availability.IsSetBack;
+    public bool IsSetBack => _availability.IsRolledBack;
 
     public long ReusableOctets => 0;
 
@@ -198,7 +198,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
             if (peer.Id != _node.Id)
             {
-                _availability.SetBack(
+                _availability.ReportRollback(
                     $"The database was restored from a backup and has no record of this node. {StoreHistory.Remedy}");
             }
 
@@ -244,7 +244,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var options = _options;
         CreateSources(fence);
         _node = fence;
-        var surroundings = new WriterDependencies(options, _queue, _availability, _spool, _time, log, _metrics);
+        var dependencies = new WriterDependencies(options, _queue, _availability, _spool, _time, log, _metrics);
         var inline = new InlineSealer();
         for (var lane = 0; lane < options.CommitConnections; lane++)
         {
@@ -255,7 +255,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
                     batch.Columns, number, options,
                     (int)Math.Ceiling(options.Silence.TotalSeconds)),
                 lane, options.Silence);
-            var writer = new LaneWriter(lane, batch, connection, surroundings);
+            var writer = new LaneWriter(lane, batch, connection, dependencies);
             _writers.Add(writer);
             if (await writer.OpenAsync(_lanes, fence).ConfigureAwait(false) is { } fault)
             {

@@ -129,11 +129,11 @@ internal sealed class PostgresMailboxStore(ReadPool pool) : IMailboxStore
             copy.Add(new PostgresRow(rows));
         }
 
-        var (inbox, foreign) =
+        var (inbox, importedIds) =
             await InboxAsync(rows, inboxMax ?? int.MaxValue, cancellationToken).ConfigureAwait(false);
         return new MailboxImage(
             mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders.DrainToImmutable(),
-            inbox ?? [], foreign, taken.ToImmutable(), isWarned)
+            inbox ?? [], importedIds, taken.ToImmutable(), isWarned)
         {
             Keywords = keywords, UnusedKeywords = unused.First, NextFolder = nextFolder, NextUidValidity = nextValidity,
             UnusedMoreKeywords = inboxMax is null ? unused with { First = 0 } : default,

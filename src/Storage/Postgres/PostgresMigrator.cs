@@ -35,7 +35,7 @@ internal static class PostgresMigrator
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     /// <summary>After this many attempts the migration fails with an error about the locked table.</summary>
-    private const int TriesMost = 300;
+    private const int TriesMax = 300;
 
     public static int NewestVersion => Scripts()[^1].Version;
 
@@ -56,7 +56,7 @@ internal static class PostgresMigrator
             catch (PostgresException e) when (
                 e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected)
             {
-                if (tries == TriesMost)
+                if (tries == TriesMax)
                 {
                     throw new StoreOpenException(
                         $"The schema of the database {place} cannot be upgraded: another program has kept a table "

@@ -72,12 +72,12 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, TimeProv
                 var stale = notice(changed);
                 if (stale.Domain is not null)
                 {
-                    await feed.TellOfDirectoryAsync(connection, stale.Domain, stop).ConfigureAwait(false);
+                    await feed.NotifyDirectoryChangeAsync(connection, stale.Domain, stop).ConfigureAwait(false);
                 }
 
                 if (stale.Limits)
                 {
-                    await feed.TellOfQuotaAsync(connection, stop).ConfigureAwait(false);
+                    await feed.NotifyQuotaAsync(connection, stop).ConfigureAwait(false);
                 }
 
                 return (changed, stale);

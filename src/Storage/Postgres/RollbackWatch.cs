@@ -40,12 +40,12 @@ internal sealed class RollbackWatch(Availability availability, Func<IEnumerable<
         _history ??= rows[0].History;
         if (rows[0].Finding is { } recorded)
         {
-            availability.SetBack(recorded);
+            availability.ReportRollback(recorded);
         }
         else if (_witness.FindLoss(tokens) is { } loss)
         {
             _ = await RecordAsync(session, _history, loss).ConfigureAwait(false);
-            availability.SetBack(loss);
+            availability.ReportRollback(loss);
         }
         else if (rows[0].Standbys.Length == 0)
         {

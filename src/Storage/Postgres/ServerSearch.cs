@@ -13,7 +13,7 @@ namespace MailCluster.Storage.Postgres;
 internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, NpgsqlDataSource> connect)
 {
     /// <summary>The time limit of one search. The next search starts on demand.</summary>
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(4);
 
     /// <summary>The delay before a read-only server is probed again, as it may have been promoted.</summary>
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
@@ -42,7 +42,7 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
     private async Task<Finding> SearchAsync()
     {
         // Not disposed, because probes that are still running use it after the search has ended.
-        var stop = new CancellationTokenSource(s_patience);
+        var stop = new CancellationTokenSource(s_timeout);
         var answers = new string?[servers.Length];
         var asked = servers.Select((_, server) => AskAsync(server, answers, stop)).ToList();
         while (asked.Count > 0)

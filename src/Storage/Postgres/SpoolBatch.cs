@@ -37,11 +37,11 @@ internal sealed class SpoolBatch(CommitColumns columns)
         columns.SpoolNext.Add(SpoolText.Due(row.NextAttempt));
         columns.SpoolError.Add(SpoolText.Storable(row.LastError));
         columns.SpoolTraits.Add((int)row.Traits);
-        var wishes = row.Envelope.Wishes;
-        columns.SpoolNotify.Add(SpoolText.Notify(wishes.Notify));
-        columns.SpoolOriginalRecipient.Add(SpoolText.Storable(wishes.OriginalRecipient));
-        columns.SpoolReturn.Add(SpoolText.Return(wishes.Return));
-        columns.SpoolEnvelopeId.Add(SpoolText.Storable(wishes.EnvelopeId));
+        var dsnOptions = row.Envelope.Wishes;
+        columns.SpoolNotify.Add(SpoolText.Notify(dsnOptions.Notify));
+        columns.SpoolOriginalRecipient.Add(SpoolText.Storable(dsnOptions.OriginalRecipient));
+        columns.SpoolReturn.Add(SpoolText.Return(dsnOptions.Return));
+        columns.SpoolEnvelopeId.Add(SpoolText.Storable(dsnOptions.EnvelopeId));
         columns.SpoolDestination.Add(row.Remote?.Queue.Domain);
         columns.SpoolTenant.Add(row.Remote?.Queue.Tenant.Value);
         columns.SpoolMarks.Add((int)(row.Remote?.Marks ?? SpoolMarks.None));
@@ -96,8 +96,8 @@ internal sealed class SpoolBatch(CommitColumns columns)
             columns.SentAccount.Add(sent.User.Value);
             columns.SentHour.Add(hour);
             columns.SentRecipients.Add(0);
-            columns.SentHourMost.Add(long.MaxValue);
-            columns.SentDayMost.Add(long.MaxValue);
+            columns.SentHourMax.Add(long.MaxValue);
+            columns.SentDayMax.Add(long.MaxValue);
         }
         else if (columns.SentHour[at] != hour)
         {
@@ -105,8 +105,8 @@ internal sealed class SpoolBatch(CommitColumns columns)
         }
 
         var recipients = columns.SentRecipients[at] += sent.Recipients;
-        columns.SentHourMost[at] = Math.Min(columns.SentHourMost[at], Left(sent.PerHour, recipients));
-        columns.SentDayMost[at] = Math.Min(columns.SentDayMost[at], Left(sent.PerDay, recipients));
+        columns.SentHourMax[at] = Math.Min(columns.SentHourMax[at], Left(sent.PerHour, recipients));
+        columns.SentDayMax[at] = Math.Min(columns.SentDayMax[at], Left(sent.PerDay, recipients));
         return null;
     }
 

@@ -59,14 +59,14 @@ internal sealed class CommitLane(SqliteStoreOptions options, StorageMetrics metr
     /// Waits until an entry arrives or is completed, or until the timeout, then moves the new entries to the caller's
     /// queue. Returns false once the queue is closed and empty.
     /// </summary>
-    public bool Take(Queue<LaneEntry> into, TimeSpan patience)
+    public bool Take(Queue<LaneEntry> into, TimeSpan timeout)
     {
         lock (_gate)
         {
             if (!_signalled && !_closed)
             {
                 _waiting = true;
-                _ = Monitor.Wait(_gate, patience);
+                _ = Monitor.Wait(_gate, timeout);
                 _waiting = false;
             }
 

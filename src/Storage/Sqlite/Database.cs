@@ -10,10 +10,10 @@ internal sealed class Database : IDisposable
     private readonly sqlite3 _handle;
     private readonly int _busyMilliseconds;
 
-    private Database(sqlite3 handle, TimeSpan busyPatience)
+    private Database(sqlite3 handle, TimeSpan busyTimeout)
     {
         _handle = handle;
-        _busyMilliseconds = (int)busyPatience.TotalMilliseconds;
+        _busyMilliseconds = (int)busyTimeout.TotalMilliseconds;
     }
 
     public bool InTransaction => raw.sqlite3_get_autocommit(_handle) == 0;
@@ -22,7 +22,7 @@ internal sealed class Database : IDisposable
 
     /// <exception cref="SqliteFault">The database cannot be opened.</exception>
     public static Database Open(
-        string path, bool create, int cacheKibibytes, TimeSpan busyPatience, bool isReadOnly = false)
+        string path, bool create, int cacheKibibytes, TimeSpan busyTimeout, bool isReadOnly = false)
     {
         // NOMUTEX is safe because one thread owns the connection. URI parsing stays off, so a path is taken literally.
         var mode = (isReadOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE) | raw.SQLITE_OPEN_NOMUTEX
@@ -34,7 +34,7 @@ internal sealed class Database : IDisposable
             throw fault;
         }
 
-        var database = new Database(handle, busyPatience);
+        var database = new Database(handle, busyTimeout);
         try
         {
             _ = raw.sqlite3_busy_timeout(handle, database._busyMilliseconds);

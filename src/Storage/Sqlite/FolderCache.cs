@@ -15,7 +15,7 @@ internal sealed class FolderCache(IFolderStore stored) : IFolderStore
     /// <summary>
     /// The cache size; each mailbox takes about 2 KB. When it is exceeded, the whole cache is cleared.
     /// </summary>
-    private const int MailboxesMost = 4096;
+    private const int MailboxesMax = 4096;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<MailboxId, MailboxJournal> _journals = [];
@@ -33,7 +33,7 @@ internal sealed class FolderCache(IFolderStore stored) : IFolderStore
         {
             if (!_journals.TryGetValue(mailbox, out journal))
             {
-                if (_journals.Count == MailboxesMost)
+                if (_journals.Count == MailboxesMax)
                 {
                     _journals.Clear();
                 }

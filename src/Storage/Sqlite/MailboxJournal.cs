@@ -12,13 +12,13 @@ namespace MailCluster.Storage.Sqlite;
 internal sealed class MailboxJournal
 {
     /// <summary>The maximum number of folders and subscriptions. A mailbox with more is not cached.</summary>
-    private const int NamesMost = 128;
+    private const int NamesMax = 128;
 
     /// <summary>The number of writes kept. A view that is further behind is refreshed from the database.</summary>
-    private const int WritesMost = 16;
+    private const int WritesMax = 16;
 
     /// <summary>The maximum number of messages in one cached write.</summary>
-    private const int NumbersMost = 64;
+    private const int NumbersMax = 64;
 
     private readonly Queue<(FolderId Folder, ModSeq ModSeq, IFolderWrite Write)> _writes = new();
 
@@ -36,7 +36,7 @@ internal sealed class MailboxJournal
 
     public void Begin(MailboxFolders? read)
     {
-        HasManyFolders |= Folders is null && read?.Folders.Length + read?.Subscribed.Length > NamesMost;
+        HasManyFolders |= Folders is null && read?.Folders.Length + read?.Subscribed.Length > NamesMax;
         if (Folders is null && read is not null && !HasManyFolders)
         {
             Folders = read;
@@ -51,8 +51,8 @@ internal sealed class MailboxJournal
     public bool TryFollow(IFolderWrite write) => write switch
     {
         StoreOperation.InsertMessage added => TryAdd(added, added.Folder, added.ModSeq, added.Uid.Value + 1),
-        StoreOperation.DeleteMessages { Numbers.Length: <= NumbersMost } gone => TryAdd(gone, gone.Folder, gone.ModSeq),
-        StoreOperation.SetFlags { Numbers.Length: <= NumbersMost } set => TryAdd(set, set.Folder, set.ModSeq),
+        StoreOperation.DeleteMessages { Numbers.Length: <= NumbersMax } gone => TryAdd(gone, gone.Folder, gone.ModSeq),
+        StoreOperation.SetFlags { Numbers.Length: <= NumbersMax } set => TryAdd(set, set.Folder, set.ModSeq),
         StoreOperation.RaiseRecent seen => TryRaise(seen.Folder, default, 0, seen.UidNext.Value),
         _ => false,
     };
@@ -61,12 +61,12 @@ internal sealed class MailboxJournal
     public FolderDelta? ChangesSince(FolderView view)
     {
         var since = view.HighestModSeq.Value;
-        if (Keywords is not { } keywords || PlaceOf(view.Folder) is not (>= 0 and var place))
+        if (Keywords is not { } keywords || FolderIndexOf(view.Folder) is not (>= 0 and var index))
         {
             return null;
         }
 
-        var folder = Folders!.Folders[place];
+        var folder = Folders!.Folders[index];
         if (folder.UidValidity != view.UidValidity || since < _completeAfter[folder.Id]
             || since > folder.HighestModSeq.Value)
         {
@@ -135,7 +135,7 @@ internal sealed class MailboxJournal
 
     private bool TryAdd(IFolderWrite write, FolderId folder, ModSeq modSeq, uint uidNext = 0)
     {
-        if (_writes.Count == WritesMost && _writes.Dequeue() is var oldest)
+        if (_writes.Count == WritesMax && _writes.Dequeue() is var oldest)
         {
             _completeAfter[oldest.Folder] = Math.Max(_completeAfter[oldest.Folder], oldest.ModSeq.Value);
         }
@@ -146,15 +146,15 @@ internal sealed class MailboxJournal
 
     private bool TryRaise(FolderId id, ModSeq modSeq, uint uidNext, uint recentFrom)
     {
-        if (PlaceOf(id) is not (>= 0 and var place))
+        if (FolderIndexOf(id) is not (>= 0 and var index))
         {
             return false;
         }
 
-        var folder = Folders!.Folders[place];
+        var folder = Folders!.Folders[index];
         Folders = Folders with
         {
-            Folders = Folders.Folders.SetItem(place, folder with
+            Folders = Folders.Folders.SetItem(index, folder with
             {
                 HighestModSeq = new(Math.Max(folder.HighestModSeq.Value, modSeq.Value)),
                 UidNext = new(Math.Max(folder.UidNext.Value, uidNext)),
@@ -165,13 +165,13 @@ internal sealed class MailboxJournal
     }
 
     /// <summary>Returns the folder's index, or -1 if it does not exist or the folders are not loaded.</summary>
-    private int PlaceOf(FolderId id)
+    private int FolderIndexOf(FolderId id)
     {
-        for (var place = 0; place < Folders?.Folders.Length; place++)
+        for (var index = 0; index < Folders?.Folders.Length; index++)
         {
-            if (Folders.Folders[place].Id == id)
+            if (Folders.Folders[index].Id == id)
             {
-                return place;
+                return index;
             }
         }
 

@@ -22,14 +22,14 @@ internal sealed class OutboundWriter(Database database)
         return null;
     }
 
-    public string? Note(DomainTrouble trouble)
+    public string? Note(DomainTrouble failure)
     {
-        _note.Bind(1, trouble.Domain);
-        _note.Bind(2, trouble.Failures);
-        _note.Bind(3, trouble.Since.ToUnixTimeMilliseconds());
-        _note.Bind(4, trouble.NextAttempt.ToUnixTimeMilliseconds());
-        _note.Bind(5, SpoolText.Storable(trouble.Host));
-        _note.Bind(6, SpoolText.Storable(trouble.Answer));
+        _note.Bind(1, failure.Domain);
+        _note.Bind(2, failure.Failures);
+        _note.Bind(3, failure.Since.ToUnixTimeMilliseconds());
+        _note.Bind(4, failure.NextAttempt.ToUnixTimeMilliseconds());
+        _note.Bind(5, SpoolText.Storable(failure.Host));
+        _note.Bind(6, SpoolText.Storable(failure.Answer));
         _note.Run();
         return null;
     }

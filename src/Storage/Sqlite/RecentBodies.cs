@@ -11,10 +11,10 @@ namespace MailCluster.Storage.Sqlite;
 internal sealed class RecentBodies
 {
     private const int RingOctets = 8 * 1024 * 1024;
-    private const int BodyOctetsMost = 32 * 1024;
+    private const int BodyOctetsMax = 32 * 1024;
 
     /// <summary>The minimum space that a body takes in the ring, which limits the number of entries.</summary>
-    private const int BodyOctetsLeast = 512;
+    private const int BodyOctetsMin = 512;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<BodyId, Entry> _entries = [];
@@ -38,7 +38,7 @@ internal sealed class RecentBodies
     /// <param name="isWhole">True if these bytes are known to be the whole body.</param>
     public void Keep(BodyId body, ReadOnlySpan<byte> beginning, bool isWhole)
     {
-        if (beginning.Length > BodyOctetsMost)
+        if (beginning.Length > BodyOctetsMax)
         {
             return;
         }
@@ -46,8 +46,8 @@ internal sealed class RecentBodies
         lock (_gate)
         {
             // The ring has extra space at its end, so that no body wraps around.
-            _ring ??= GC.AllocateUninitializedArray<byte>(RingOctets + BodyOctetsMost);
-            var end = _position + Math.Max(beginning.Length, BodyOctetsLeast);
+            _ring ??= GC.AllocateUninitializedArray<byte>(RingOctets + BodyOctetsMax);
+            var end = _position + Math.Max(beginning.Length, BodyOctetsMin);
             while (_oldestFirst.TryPeek(out var oldest) && oldest.Position < end - RingOctets)
             {
                 _entries.Remove(_oldestFirst.Dequeue().Body);

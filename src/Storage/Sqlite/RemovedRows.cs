@@ -10,7 +10,7 @@ internal static class RemovedRows
     /// Adds newly removed bytes to the mailbox's total. If the total exceeds the limit, it is recounted, since some
     /// messages may have expired. If it is still too high, the oldest are deleted down to three quarters of the limit.
     /// </summary>
-    public static void Count(Database database, long mailbox, long octets, long most)
+    public static void Count(Database database, long mailbox, long octets, long max)
     {
         var add = database.Get(
             "UPDATE mailbox SET removed_octets = removed_octets + ? WHERE id = ? RETURNING removed_octets");
@@ -18,25 +18,25 @@ internal static class RemovedRows
         add.Bind(2, mailbox);
         var held = add.Step() ? add.Long(0) : 0;
         add.Reset();
-        if (held > most)
+        if (held > max)
         {
-            Trim(database, mailbox, most);
+            Trim(database, mailbox, max);
         }
     }
 
-    private static void Trim(Database database, long mailbox, long most)
+    private static void Trim(Database database, long mailbox, long max)
     {
         var sum = database.Get("SELECT coalesce(sum(octets), 0) FROM message WHERE mailbox = ?");
         sum.Bind(1, -mailbox);
         _ = sum.Step();
         var held = sum.Long(0);
         sum.Reset();
-        if (held > most)
+        if (held > max)
         {
             var rows = database.Get("SELECT mailbox, number FROM message WHERE mailbox = ? ORDER BY number LIMIT ?");
             rows.Bind(1, -mailbox);
             rows.Bind(2, TrimmedMax);
-            foreach (var (hidden, number) in Read(rows).TakeWhile(_ => held > most / 4 * 3))
+            foreach (var (hidden, number) in Read(rows).TakeWhile(_ => held > max / 4 * 3))
             {
                 held -= Drop(database, hidden, number);
             }

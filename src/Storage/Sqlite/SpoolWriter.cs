@@ -41,11 +41,11 @@ internal sealed class SpoolWriter(Database database)
         _insert.Bind(17, row.Remote?.Queue.Tenant.Value);
         _insert.Bind(18, row.Remote?.Queue.Domain);
         _insert.Bind(19, (int)(row.Remote?.Marks ?? SpoolMarks.None));
-        var wishes = row.Envelope.Wishes;
-        _insert.Bind(20, SpoolText.Notify(wishes.Notify));
-        _insert.Bind(21, SpoolText.Storable(wishes.OriginalRecipient));
-        _insert.Bind(22, SpoolText.Return(wishes.Return));
-        _insert.Bind(23, SpoolText.Storable(wishes.EnvelopeId));
+        var dsnOptions = row.Envelope.Wishes;
+        _insert.Bind(20, SpoolText.Notify(dsnOptions.Notify));
+        _insert.Bind(21, SpoolText.Storable(dsnOptions.OriginalRecipient));
+        _insert.Bind(22, SpoolText.Return(dsnOptions.Return));
+        _insert.Bind(23, SpoolText.Storable(dsnOptions.EnvelopeId));
         _insert.Bind(24, row.Remote?.ForwardedBy);
         _insert.Bind(25, OriginText.Write(row.Envelope.Origin));
         _insert.Bind(26, OriginText.Write(row.Remote?.Clearance));

@@ -132,8 +132,8 @@ public static class SqliteBackup
     private static void Copy(
         string from, string to, FileStream held, Action<long, long> copied, CancellationToken cancellationToken)
     {
-        var patience = TimeSpan.FromSeconds(10);
-        using var source = Database.Open(from, create: false, 1024, patience, isReadOnly: true);
+        var timeout = TimeSpan.FromSeconds(10);
+        using var source = Database.Open(from, create: false, 1024, timeout, isReadOnly: true);
         if (source.Scalar("SELECT count(*) FROM sqlite_master WHERE name = 'schema_version'") == 0)
         {
             throw new StoreOpenException($"{from} is not a MailCluster store.");
@@ -141,7 +141,7 @@ public static class SqliteBackup
 
         var pageOctets = source.Scalar("PRAGMA page_size");
         RefuseSmallDisk(to, source.Scalar("PRAGMA page_count") * pageOctets);
-        using var copy = Database.Open(to, create: true, 64, patience);
+        using var copy = Database.Open(to, create: true, 64, timeout);
 
         // An incomplete copy is deleted, so it needs no journal. Readers are locked out while it is written.
         copy.Execute("PRAGMA journal_mode=OFF");

@@ -64,10 +64,10 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
             head.Reset();
             var folders = Folders(database, mailbox, ref lastNumber, ref modSeq);
             var isBrief = inboxMax is not null;
-            var inbox = Inbox(database, mailbox, inboxMax ?? int.MaxValue, out var foreign);
+            var inbox = Inbox(database, mailbox, inboxMax ?? int.MaxValue, out var importedIds);
             var keywords = Keywords(database, mailbox);
             return new MailboxImage(
-                mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders, inbox ?? [], foreign,
+                mailbox, tenant, new MessageNumber(lastNumber), new ModSeq(modSeq), folders, inbox ?? [], importedIds,
                 TakenNumbers(database, mailbox, isBrief), isWarned)
             {
                 Keywords = keywords, NextFolder = nextFolder, NextUidValidity = nextValidity,
@@ -175,7 +175,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 
     /// <summary>Returns null if INBOX has more than <paramref name="inboxMax"/> messages.</summary>
     private static ImmutableArray<MessageEntry>? Inbox(
-        Database database, MailboxId mailbox, int inboxMax, out ForeignUniqueIds? foreign)
+        Database database, MailboxId mailbox, int inboxMax, out ForeignUniqueIds? importedIds)
     {
         // The messages are counted first, so that the array is allocated once at its final size.
         var count = database.GetShared(MailboxSql.CountInbox);
@@ -184,7 +184,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         count.Reset();
         if (messages > inboxMax)
         {
-            foreign = null;
+            importedIds = null;
             return null;
         }
 
@@ -208,7 +208,7 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         }
 
         rows.Reset();
-        foreign = foreignIds.Build();
+        importedIds = foreignIds.Build();
         return entries.DrainToImmutable();
     }
 }

@@ -12,7 +12,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
     /// <summary>
     /// The most merge steps after a write, several times what one write needs. The sweeper does the rest.
     /// </summary>
-    private const int MergesMost = 16;
+    private const int MergesMax = 16;
 
     private const string Enter =
         "INSERT INTO indexed_text (mailbox, body) SELECT $1, $2 "
@@ -49,7 +49,7 @@ internal sealed class SqliteTextIndex(ISqlEngine engine) : ITextIndex
         var isWanted = await engine.WriteAsync(session => AddAsync(session, mailbox, rows), cancellationToken)
             .ConfigureAwait(false);
         var isMore = isWanted;
-        for (var merges = 0; isMore && merges < MergesMost; merges++)
+        for (var merges = 0; isMore && merges < MergesMax; merges++)
         {
             isMore = await engine.WriteAsync(MergeAsync, cancellationToken).ConfigureAwait(false);
         }

@@ -46,8 +46,8 @@ internal sealed class TextIndexReader(ISqlEngine engine)
 
         var verdicts = new IndexVerdict[bodies.Count];
         long[] wanted = [.. bodies.Select(static body => body.Value)];
-        int[] places = [.. Enumerable.Range(0, wanted.Length)];
-        Array.Sort(wanted, places);
+        int[] indexes = [.. Enumerable.Range(0, wanted.Length)];
+        Array.Sort(wanted, indexes);
         object[] values = [mailbox.Value, wanted[0], wanted[^1], ExpressionOf(mailbox, query)];
         var rows = await engine.ReadAsync(
             session => session.ListAsync(Statement, static row => row.Number(0), values), cancellationToken)
@@ -57,7 +57,7 @@ internal sealed class TextIndexReader(ISqlEngine engine)
         {
             for (var body = Math.Abs(row); next < wanted.Length && wanted[next] <= body; next++)
             {
-                verdicts[places[next]] = wanted[next] < body ? IndexVerdict.NotIndexed
+                verdicts[indexes[next]] = wanted[next] < body ? IndexVerdict.NotIndexed
                     : row < 0 ? IndexVerdict.RuledOut : IndexVerdict.Candidate;
             }
         }

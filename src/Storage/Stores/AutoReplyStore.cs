@@ -10,7 +10,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
     /// The number of answered senders remembered per mailbox. Beyond it the oldest are forgotten and may get another
     /// reply.
     /// </summary>
-    private const int SendersMost = 1000;
+    private const int SendersMax = 1000;
 
     private const string Set =
         "INSERT INTO auto_reply (mailbox, subject, text, starts, ends) SELECT id, $2, $3, $4, $5 FROM mailbox "
@@ -81,7 +81,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
             async session =>
             {
                 _ = await session.RunAsync(
-                    Forget, mailbox.Value, since.ToUnixTimeMilliseconds(), SendersMost - 2L).ConfigureAwait(false);
+                    Forget, mailbox.Value, since.ToUnixTimeMilliseconds(), SendersMax - 2L).ConfigureAwait(false);
                 return await session.RunAsync(Take, mailbox.Value, sender, now.ToUnixTimeMilliseconds())
                     .ConfigureAwait(false) == 1;
             },

@@ -99,7 +99,7 @@ internal static class DirectoryReads
             static row => row.Text(0), domain.Value, folded).ConfigureAwait(false),
     ];
 
-    public static async ValueTask<bool> IsTakenAsync(this ISqlSession session, DomainId domain, string localPart) =>
+    public static async ValueTask<bool> IsNameInUseAsync(this ISqlSession session, DomainId domain, string localPart) =>
         (await session.TakenNamesAsync(domain, [Folded.LocalPart(localPart)]).ConfigureAwait(false)).Count > 0;
 
     /// <summary>Returns how many more users the tenant may have.</summary>

@@ -130,7 +130,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                     return DirectoryChange.Conflict;
                 }
 
-                if (await session.IsTakenAsync(found.Id, localPart).ConfigureAwait(false))
+                if (await session.IsNameInUseAsync(found.Id, localPart).ConfigureAwait(false))
                 {
                     return DirectoryChange.AlreadyExists;
                 }

@@ -206,7 +206,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             }
 
             _ = await RemoveAliasesAsync(session, domain, [step.Address.Name]).ConfigureAwait(false);
-            if (await session.IsTakenAsync(domain.Id, step.Address.LocalPart).ConfigureAwait(false))
+            if (await session.IsNameInUseAsync(domain.Id, step.Address.LocalPart).ConfigureAwait(false))
             {
                 continue;
             }

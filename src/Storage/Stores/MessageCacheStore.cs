@@ -13,7 +13,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
 
     private static readonly string s_read =
         "SELECT body, octets FROM message_cache WHERE kind = $1 AND body IN ("
-        + string.Join(", ", Enumerable.Range(2, IMessageCache.ReadMost).Select(static place => $"${place}")) + ")";
+        + string.Join(", ", Enumerable.Range(2, IMessageCache.ReadMost).Select(static index => $"${index}")) + ")";
 
     private static readonly string s_write =
         "WITH new (body, kind, octets) AS (VALUES "

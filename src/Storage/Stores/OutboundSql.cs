@@ -88,9 +88,9 @@ internal static class OutboundSql
     private const string Trouble =
         "SELECT domain, failures, since, next_attempt, host, answer FROM domain_trouble ";
 
-    public const string FindTrouble = Trouble + "WHERE domain = $1";
+    public const string FindDomainFailure = Trouble + "WHERE domain = $1";
 
-    public const string ListTroubles = Trouble + "WHERE domain > $1 ORDER BY domain LIMIT $2";
+    public const string ListDomainFailures = Trouble + "WHERE domain > $1 ORDER BY domain LIMIT $2";
 
     public const string NoteTrouble =
         "INSERT INTO domain_trouble (domain, failures, since, next_attempt, host, answer) "
@@ -113,7 +113,7 @@ internal static class OutboundSql
     /// <summary>
     /// Deletes failures whose retry was due before $1. If mail were queued, the retry would have happened.
     /// </summary>
-    public const string ForgetTroubles =
+    public const string DeleteDomainFailures =
         "DELETE FROM domain_trouble WHERE domain IN "
         + "(SELECT domain FROM domain_trouble WHERE next_attempt < $1 ORDER BY next_attempt LIMIT $2 "
         + "FOR UPDATE SKIP LOCKED)";
@@ -121,7 +121,7 @@ internal static class OutboundSql
     /// <summary>Counts are kept longer than the 24 hours in which they apply, because node clocks differ.</summary>
     public static readonly TimeSpan SentFor = TimeSpan.FromDays(2);
 
-    public static readonly TimeSpan TroublesFor = TimeSpan.FromDays(7);
+    public static readonly TimeSpan FailureRetention = TimeSpan.FromDays(7);
 
     /// <summary>Converts a time to hours since 1970, the stored form.</summary>
     public static long Hour(DateTimeOffset time) => time.ToUnixTimeSeconds() / 3600;

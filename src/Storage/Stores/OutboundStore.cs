@@ -62,14 +62,15 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore, IUpcomi
 
     public ValueTask<DomainTrouble?> FindTroubleAsync(string domain, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            async session => await session.ListAsync(OutboundSql.FindTrouble, Trouble, domain).ConfigureAwait(false)
+            async session =>
+                await session.ListAsync(OutboundSql.FindDomainFailure, Trouble, domain).ConfigureAwait(false)
                 is [var found] ? found : null,
             cancellationToken);
 
     public ValueTask<ImmutableArray<DomainTrouble>> ListTroublesAsync(
         string? after, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(OutboundSql.ListTroubles, Trouble, after ?? "", (long)limit),
+            session => session.ListAsync(OutboundSql.ListDomainFailures, Trouble, after ?? "", (long)limit),
             cancellationToken);
 
     public ValueTask<(long Hour, long Day)> CountSentAsync(

@@ -76,7 +76,7 @@ internal static class RemovedAccounts
         {
             await HideAsync(session, domain, [unused], now).ConfigureAwait(false);
         }
-        else if (await session.IsTakenAsync(domain.Id, name).ConfigureAwait(false))
+        else if (await session.IsNameInUseAsync(domain.Id, name).ConfigureAwait(false))
         {
             return DirectoryChange.AlreadyExists;
         }

@@ -66,7 +66,7 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     public ValueTask<ImmutableArray<SenderEntry>> ListAsync(
         ListOwner owner, string text, string after, int limit, CancellationToken cancellationToken)
     {
-        var (table, column, id) = PlaceOf(owner);
+        var (table, column, id) = OwnerColumnOf(owner);
         return engine.ReadAsync(
             session => session.ListAsync(
                 $"SELECT {column}, pattern, allows, added FROM {table} WHERE {column} = $1 AND pattern > $2 "
@@ -81,7 +81,7 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     public async Task<DirectoryChange> SetAsync(
         ListOwner owner, string[] patterns, bool allows, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        var (table, column, id) = PlaceOf(owner);
+        var (table, column, id) = OwnerColumnOf(owner);
         var result = await engine.ChangeAsync<(DirectoryChange Change, bool IsFirst)>(
             async session =>
             {
@@ -116,14 +116,14 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
 
     public Task<DirectoryChange> RemoveAsync(ListOwner owner, string pattern, CancellationToken cancellationToken)
     {
-        var (table, column, id) = PlaceOf(owner);
+        var (table, column, id) = OwnerColumnOf(owner);
         return engine.WriteAsync(
             session => session.ChangeRowAsync($"DELETE FROM {table} WHERE {column} = $1 AND pattern = $2", id, pattern),
             cancellationToken);
     }
 
     /// <summary>The owner's column has the name of the owner's table.</summary>
-    internal static (string Table, string Column, long Id) PlaceOf(ListOwner owner) =>
+    internal static (string Table, string Column, long Id) OwnerColumnOf(ListOwner owner) =>
         owner.IsTenant ? ("tenant_sender", "tenant", -owner.Value) : ("user_sender", "mailbox", owner.Value);
 
     private static SenderEntry Read(ISqlRow row) =>

@@ -13,7 +13,7 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
     public static SendingOwner Host { get; } = new(SendingLevel.Host, 0L);
 
     /// <summary>The table of the settings, and its column for the owner.</summary>
-    public (string Table, string Column) Place => Level switch
+    public (string Table, string Column) Location => Level switch
     {
         SendingLevel.Domain => ("domain_setting", "domain"),
         SendingLevel.User => ("account_sending", "account"),
@@ -155,7 +155,7 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
     private static async ValueTask<Dictionary<string, string>> ReadAsync(ISqlSession session, SendingOwner of) =>
         (await session.ListAsync(
-            $"SELECT name, value FROM {of.Place.Table} WHERE {of.Place.Column} = $1",
+            $"SELECT name, value FROM {of.Location.Table} WHERE {of.Location.Column} = $1",
             static row => (row.Text(0), row.Text(1)), of.Key).ConfigureAwait(false)).ToDictionary();
 
     private static Dictionary<T, Dictionary<string, string>> ByOwner<T>(
@@ -166,7 +166,7 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     private static async ValueTask<DirectoryChange> SetAsync(
         ISqlSession session, SendingOwner of, IReadOnlyDictionary<string, string?> values)
     {
-        var (table, column) = of.Place;
+        var (table, column) = of.Location;
         if (of.Level is not (SendingLevel.Host or SendingLevel.Destination)
             && await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", of.Key)
                 .ConfigureAwait(false) is null)

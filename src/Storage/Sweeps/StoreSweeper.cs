@@ -94,7 +94,7 @@ internal sealed class StoreSweeper
         [
             (DeleteImportMarks, Before(_options.ImportMarksFor)),
             (OutboundSql.ForgetSent, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
-            (OutboundSql.ForgetTroubles, Before(OutboundSql.TroublesFor)),
+            (OutboundSql.DeleteDomainFailures, Before(OutboundSql.FailureRetention)),
         ];
         var isMore = false;
         foreach (var (sql, before) in tables)

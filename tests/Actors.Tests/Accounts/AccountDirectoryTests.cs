@@ -205,7 +205,7 @@ public sealed class AccountDirectoryTests : IDisposable
         await ResolveAsync("alice", "elsewhere.test");
         Assert.Equal(lookups, _store.Lookups);
 
-        _store.IsAway = true;
+        _store.IsUnavailable = true;
         await LeadsToAsync("alice", Domain, _alice);
         _scheduler.Advance(TimeSpan.FromSeconds(60));
         Assert.IsType<RecipientVerdict.Unavailable>(await ResolveAsync("alice"));

@@ -16,7 +16,7 @@ internal sealed class ListedDirectory : IDirectoryStore
 
     public int Lookups { get; private set; }
 
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     /// <summary>If set, new account lookups wait for it. Otherwise they complete immediately.</summary>
     public TaskCompletionSource? Gate { get; set; }
@@ -155,7 +155,7 @@ internal sealed class ListedDirectory : IDirectoryStore
     private void Count()
     {
         Lookups++;
-        if (IsAway)
+        if (IsUnavailable)
         {
             throw new StoreUnavailableException("The directory is away.");
         }

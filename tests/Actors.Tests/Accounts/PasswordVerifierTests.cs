@@ -240,7 +240,7 @@ public sealed class PasswordVerifierTests : IDisposable
     [Fact]
     public async Task An_unavailable_directory_is_a_temporary_failure()
     {
-        _store.IsAway = true;
+        _store.IsUnavailable = true;
         Assert.IsType<SaslAnswer.Unavailable>(await CheckAsync(Alice, "secret"));
         Assert.IsType<SaslAnswer.Unavailable>(
             await _verifier.FindKeysAsync(new(Alice), CancellationToken.None));

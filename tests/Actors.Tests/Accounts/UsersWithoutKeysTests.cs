@@ -51,7 +51,7 @@ public sealed class UsersWithoutKeysTests
         _store.Names = ["ann@example.test"];
         using var users = new UsersWithoutKeys(_store, _directory);
         _directory.TellChanged("");
-        _store.IsAway = true;
+        _store.IsUnavailable = true;
         _directory.TellChanged("");
 
         Assert.True(users.IsAnyIn(null));
@@ -63,7 +63,7 @@ public sealed class UsersWithoutKeysTests
 
         public TaskCompletionSource? Gate { get; set; }
 
-        public bool IsAway { get; set; }
+        public bool IsUnavailable { get; set; }
 
         public int Asked { get; private set; }
 
@@ -77,7 +77,7 @@ public sealed class UsersWithoutKeysTests
                 await gate.Task;
             }
 
-            return IsAway ? throw new StoreUnavailableException("away") : names;
+            return IsUnavailable ? throw new StoreUnavailableException("away") : names;
         }
 
         public Task<DirectoryChange> SetForeignHashAsync(

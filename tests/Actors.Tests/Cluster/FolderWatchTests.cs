@@ -142,7 +142,7 @@ public sealed class FolderWatchTests
         {
             var inbox = elsewhere.Open(Alice, FolderId.Inbox);
             await run.WaitAsync(TimeSpan.FromSeconds(1));
-            Assert.Equal(1, run.One.Region.Parts.Subscriptions.Count);
+            Assert.Equal(1, run.One.Region.Dependencies.Subscriptions.Count);
 
             elsewhere.Close(inbox);
             for (var minute = 0; minute < 3; minute++)
@@ -151,7 +151,7 @@ public sealed class FolderWatchTests
                 await run.WaitAsync(TimeSpan.FromMinutes(1));
             }
 
-            Assert.Equal(0, run.One.Region.Parts.Subscriptions.Count);
+            Assert.Equal(0, run.One.Region.Dependencies.Subscriptions.Count);
         });
     }
 

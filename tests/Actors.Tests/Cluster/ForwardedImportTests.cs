@@ -14,10 +14,10 @@ public sealed class ForwardedImportTests
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
         {
-            var home = run.Two.Importer.HomeOf(Alice);
-            Assert.Equal(run.One.Self, home);
+            var owner = run.Two.Importer.HomeOf(Alice);
+            Assert.Equal(run.One.Self, owner);
             var verdicts = await Task.WhenAll(Enumerable.Range(0, 64).Select(index => run.Two.Importer.ImportAsync(
-                Message(run, $"key{index}", $"id.{index}", DateTimeOffset.UnixEpoch.AddMilliseconds(index)), home)));
+                Message(run, $"key{index}", $"id.{index}", DateTimeOffset.UnixEpoch.AddMilliseconds(index)), owner)));
 
             Assert.All(verdicts, verdict => Assert.Equal(ImportVerdict.Stored, verdict));
             var snapshot = (await run.One.OpenAsync(Alice))!;
@@ -38,12 +38,13 @@ public sealed class ForwardedImportTests
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
         {
-            var home = run.Two.Importer.HomeOf(Alice);
-            Assert.Equal(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a", "x"), home));
+            var owner = run.Two.Importer.HomeOf(Alice);
+            Assert.Equal(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a", "x"), owner));
             Assert.Equal(ImportVerdict.AlreadyThere, await run.Two.Importer.LookAsync(Alice, "a", null, default));
             Assert.Equal(
-                ImportVerdict.AlreadyThere, await run.Three.Importer.ImportAsync(Message(run, "a", "x"), home));
-            Assert.Equal(ImportVerdict.UniqueIdTaken, await run.Two.Importer.ImportAsync(Message(run, "b", "x"), home));
+                ImportVerdict.AlreadyThere, await run.Three.Importer.ImportAsync(Message(run, "a", "x"), owner));
+            Assert.Equal(
+                ImportVerdict.UniqueIdTaken, await run.Two.Importer.ImportAsync(Message(run, "b", "x"), owner));
             Assert.Equal(ImportVerdict.AlreadyThere, await run.One.Importer.ImportAsync(Message(run, "a", "x"), null));
             Assert.Single(run.Database.Rows(Alice));
         });
@@ -82,7 +83,7 @@ public sealed class ForwardedImportTests
             var verdicts = new Dictionary<string, ImportVerdict>();
             for (var round = 0; round < 20; round++)
             {
-                var home = run.Two.Importer.HomeOf(Alice);
+                var owner = run.Two.Importer.HomeOf(Alice);
                 run.Database.CommitsToFail = round % 4 == 1 ? 1 : 0;
                 var keys = Enumerable.Range(round * 5, 5).Select(number => $"key{number}").ToList();
                 for (var attempt = 0; keys.Count > 0; attempt++)
@@ -122,14 +123,14 @@ public sealed class ForwardedImportTests
         var run = new MailClusterRun();
         run.Scheduler.Run(async () =>
         {
-            var home = run.Two.Importer.HomeOf(Alice);
+            var owner = run.Two.Importer.HomeOf(Alice);
             run.Network.Partition(run.One.Self.Id, run.Two.Self.Id);
             await run.WaitAsync(TimeSpan.FromSeconds(5));
-            Assert.NotEqual(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a"), home));
+            Assert.NotEqual(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a"), owner));
             Assert.Empty(run.Database.Rows(Alice));
             run.Network.Heal(run.One.Self.Id, run.Two.Self.Id);
             await run.WaitAsync(TimeSpan.FromSeconds(5));
-            Assert.Equal(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a"), home));
+            Assert.Equal(ImportVerdict.Stored, await run.Two.Importer.ImportAsync(Message(run, "a"), owner));
         });
     }
 

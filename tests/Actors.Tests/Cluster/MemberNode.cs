@@ -49,7 +49,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public ImmutableArray<NodePeer> Silent => [];
 
-    private ShardOwners Homes => Members.Homes;
+    private ShardOwners Owners => Members.Owners;
 
     public int Moves { get; private set; }
 
@@ -59,7 +59,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
     public async Task JoinAsync()
     {
         await Members.JoinAsync(CancellationToken.None);
-        Homes.Changed += _run.Check;
+        Owners.Changed += _run.Check;
         await Members.StartAsync(this, this, this);
     }
 
@@ -68,7 +68,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
         IsRunning = false;
         Time.Crash();
         Store.Crash();
-        Homes.Changed -= _run.Check;
+        Owners.Changed -= _run.Check;
     }
 
     public void Pause()
@@ -106,7 +106,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
         foreach (var shard in shards)
         {
             Assert.Equal(shard.Epoch, _residents[shard.Shard]);
-            Assert.NotEqual(HomeKind.Here, Homes.Find(shard.Shard).Kind);
+            Assert.NotEqual(HomeKind.Here, Owners.Find(shard.Shard).Kind);
         }
 
         Told.Add($"leave {shards.Length}");
@@ -132,8 +132,8 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public void Expect(ImmutableArray<NodeRow> others) => Expected = others;
 
-    public Task<IClusterSystem> StartAsync(MemberDependencies parts, NodeLease lease, ShardOwners homes) =>
-        Task.FromResult(_run.Sharding.Start(parts, lease, homes));
+    public Task<IClusterSystem> StartAsync(MemberDependencies dependencies, NodeLease lease, ShardOwners owners) =>
+        Task.FromResult(_run.Sharding.Start(dependencies, lease, owners));
 
     public Task LeaveAsync() => Task.CompletedTask;
 }

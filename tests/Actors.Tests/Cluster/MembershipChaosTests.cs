@@ -93,7 +93,7 @@ public sealed class MembershipChaosTests
                 node.Store.IsCutOff = !node.Store.IsCutOff;
                 break;
             case 5:
-                run.Database.IsAway = !run.Database.IsAway;
+                run.Database.IsUnavailable = !run.Database.IsUnavailable;
                 break;
             case 6 when running.Length > 1 && !node.Time.IsPaused:
                 Drain(run, node);
@@ -117,7 +117,7 @@ public sealed class MembershipChaosTests
 
     private static void Heal(MembershipRun run)
     {
-        run.Database.IsAway = false;
+        run.Database.IsUnavailable = false;
         run.Database.LostAnswers = 0;
         run.Database.SlowCalls = 0;
         run.Sharding.Errors = 0;

@@ -129,10 +129,10 @@ internal sealed class MembershipRun : IDisposable
     }
 
     public int Count(MemberNode node) => Enumerable.Range(0, Database.ShardCount).Count(
-        shard => node.Members.Homes.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
+        shard => node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
 
     public MemberNode? HomeOf(int shard) => Running.FirstOrDefault(
-        node => node.Members.Homes.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
+        node => node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
 
     public void Forget()
     {
@@ -156,7 +156,7 @@ internal sealed class MembershipRun : IDisposable
             MemberNode? home = null;
             foreach (var node in Running)
             {
-                if (node.Members.Homes.Find(shard) is { Kind: HomeKind.Here } here)
+                if (node.Members.Owners.Find(shard) is { Kind: HomeKind.Here } here)
                 {
                     if (home is not null)
                     {
@@ -164,7 +164,7 @@ internal sealed class MembershipRun : IDisposable
                     }
 
                     home = node;
-                    if (!Database.IsCurrent(node.Members.Homes.Self, new ShardEpoch(shard, here.Epoch)))
+                    if (!Database.IsCurrent(node.Members.Owners.Self, new ShardEpoch(shard, here.Epoch)))
                     {
                         Fail($"{node.Name} serves {shard}, which is not its own");
                     }
@@ -174,7 +174,7 @@ internal sealed class MembershipRun : IDisposable
     }
 
     public string Describe() => string.Join("; ", Nodes.Select(node =>
-        $"{node.Name} {node.Members.Homes.Self} here {Count(node)} running {node.IsRunning} "
+        $"{node.Name} {node.Members.Owners.Self} here {Count(node)} running {node.IsRunning} "
         + string.Join(',', node.Told.TakeLast(4)) + " said "
         + string.Join(',', node.Log.Lines.TakeLast(6).Select(line => line.Id))))
         + $" at {Scheduler.Time.Now}";

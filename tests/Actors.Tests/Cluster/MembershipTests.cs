@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Tests.Cluster;
 /// <summary>Tests how nodes join, leave and fail, in virtual time.</summary>
 public sealed class MembershipTests
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(20);
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, SeedCount.Of(20))];
 
@@ -19,7 +19,7 @@ public sealed class MembershipTests
         run.StartAll(3);
         Assert.Equal([16, 8, 8], run.Nodes.Select(run.Count).OrderDescending());
         Assert.All(run.Nodes, node => Assert.Equal(run.Count(node), run.Database.Read().Shards.Count(
-            shard => shard.Owner == node.Members.Homes.Self)));
+            shard => shard.Owner == node.Members.Owners.Self)));
         Assert.All(run.Nodes, node => Assert.Equal(2, node.Expected.Length));
         Assert.All(
             run.Database.Read().Nodes, node => Assert.Equal((NodeState.Up, "1.2.3"), (node.State, node.Version)));
@@ -31,7 +31,7 @@ public sealed class MembershipTests
         using var run = new MembershipRun(seed);
         run.StartAll(2);
         run.Start("n3");
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
         Assert.InRange(run.Homeless, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100));
         Assert.Equal(8, run.Nodes[2].Moves);
     }
@@ -41,14 +41,14 @@ public sealed class MembershipTests
     {
         using var run = new MembershipRun(seed);
         run.StartAll(2);
-        var (first, second) = (run.Nodes[0].Members.Homes.Self, run.Nodes[1].Members.Homes.Self);
+        var (first, second) = (run.Nodes[0].Members.Owners.Self, run.Nodes[1].Members.Owners.Self);
 
         // A stale report arrives after the first node has already reported that all nodes are reachable.
         run.Begin(() => run.Nodes[0].Store.ReportAsync(first, [second.Id], CancellationToken.None));
         run.Advance(5);
 
         Assert.All(run.Database.Read().Nodes, node => Assert.Empty(node.Unreached));
-        Assert.Equal(second, run.Nodes[1].Members.Homes.Self);
+        Assert.Equal(second, run.Nodes[1].Members.Owners.Self);
         Assert.True(run.IsBalanced());
     }
 
@@ -60,7 +60,7 @@ public sealed class MembershipTests
         run.Advance(3 + (seed / 10.0));
         run.Forget();
         run.Nodes[seed % 3].Kill();
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
         Assert.InRange(
             run.Homeless, TimeSpan.FromSeconds(1.9),
             run.Options.LeaseDuration + run.Options.PollEvery + TimeSpan.FromMilliseconds(150));
@@ -83,14 +83,14 @@ public sealed class MembershipTests
             await leaving.Members.DisposeAsync();
             leaving.IsRunning = false;
         });
-        run.Until(() => !leaving.IsRunning, s_patience);
+        run.Until(() => !leaving.IsRunning, s_timeout);
         Assert.True(drained);
         run.Advance(1);
         Assert.True(run.IsBalanced());
         Assert.InRange(run.Homeless, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(500));
         Assert.Equal(
             NodeState.Down,
-            run.Database.Read().Nodes.Single(node => node.Id == leaving.Members.Homes.Self.Id).State);
+            run.Database.Read().Nodes.Single(node => node.Id == leaving.Members.Owners.Self.Id).State);
     }
 
     [Theory, MemberData(nameof(Seeds))]
@@ -100,21 +100,21 @@ public sealed class MembershipTests
         run.StartAll(3);
         run.Advance(3);
         var paused = run.Nodes[seed % 3];
-        var before = paused.Members.Homes.Self;
+        var before = paused.Members.Owners.Self;
         var had = run.Count(paused);
         paused.Pause();
         run.Advance(2.2);
         Assert.Equal(0, run.Count(paused));
         run.Advance(2);
         Assert.True(run.HasHomes);
-        Assert.Equal(before, paused.Members.Homes.Self);
+        Assert.Equal(before, paused.Members.Owners.Self);
 
         paused.Resume();
-        run.Until(() => run.IsBalanced(), s_patience);
+        run.Until(() => run.IsBalanced(), s_timeout);
         run.Advance(1);
         Assert.True(run.IsBalanced());
         var after = Assert.Single(paused.Fences);
-        Assert.Equal(after, paused.Members.Homes.Self);
+        Assert.Equal(after, paused.Members.Owners.Self);
         Assert.Equal(before.Id, after.Id);
         Assert.True(after.Incarnation.Value > before.Incarnation.Value);
         Assert.Contains(paused.Log.Lines, line => line.Id is 3006 or 3033);
@@ -143,11 +143,11 @@ public sealed class MembershipTests
         run.StartAll(3);
         run.Advance(3);
         var before = run.Database.Read().Shards;
-        run.Database.IsAway = true;
+        run.Database.IsUnavailable = true;
         run.Advance(2.6);
         Assert.All(run.Nodes, node => Assert.Equal(0, run.Count(node)));
         run.Advance(seed);
-        run.Database.IsAway = false;
+        run.Database.IsUnavailable = false;
         run.Until(() => run.HasHomes, TimeSpan.FromSeconds(2));
         run.Advance(5);
         Assert.Equal(before, run.Database.Read().Shards);
@@ -167,10 +167,10 @@ public sealed class MembershipTests
         Assert.True(run.HasHomes);
         Assert.Equal(0, run.Count(cut));
         Assert.Contains(
-            Enumerable.Range(0, 32).Select(shard => cut.Members.Homes.Find(new ShardId(0, shard)).Kind),
+            Enumerable.Range(0, 32).Select(shard => cut.Members.Owners.Find(new ShardId(0, shard)).Kind),
             kind => kind == HomeKind.There);
         cut.Store.IsCutOff = false;
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
     }
 
     [Theory, MemberData(nameof(Seeds))]
@@ -179,7 +179,7 @@ public sealed class MembershipTests
         using var run = new MembershipRun(seed);
         run.StartAll(4);
         run.Advance(3);
-        var dead = $"Node {run.Nodes[3].Members.Homes.Self.Id.Value},";
+        var dead = $"Node {run.Nodes[3].Members.Owners.Self.Id.Value},";
         run.Nodes[3].Kill();
         run.Nodes[0].Store.IsCutOff = seed % 2 == 0;
         run.Advance(4);
@@ -195,7 +195,7 @@ public sealed class MembershipTests
         using var run = new MembershipRun(7);
         run.StartAll(3);
         run.Advance(3);
-        var byId = run.Nodes.OrderBy(node => node.Members.Homes.Self.Id).ToArray();
+        var byId = run.Nodes.OrderBy(node => node.Members.Owners.Self.Id).ToArray();
         byId[2].Kill();
         byId[0].Pause();
         run.Advance(4);
@@ -210,7 +210,7 @@ public sealed class MembershipTests
         run.Start("n1", wallSkew: TimeSpan.FromHours(1));
         run.Start("n2", wallSkew: -TimeSpan.FromHours(1));
         run.Start("n3");
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
         run.Forget();
         run.Advance(20);
         Assert.Equal(TimeSpan.Zero, run.Homeless);
@@ -224,12 +224,12 @@ public sealed class MembershipTests
         using var run = new MembershipRun(seed);
         run.StartAll(1 + (seed % 3));
         run.Advance(3);
-        var before = run.Nodes[0].Members.Homes.Self;
+        var before = run.Nodes[0].Members.Owners.Self;
         run.Nodes[0].Kill();
         var again = run.Start("n1");
         run.Until(() => run.IsBalanced() && run.Count(again) > 0, TimeSpan.FromSeconds(3.5));
-        Assert.Equal(before.Id, again.Members.Homes.Self.Id);
-        Assert.True(again.Members.Homes.Self.Incarnation.Value > before.Incarnation.Value);
+        Assert.Equal(before.Id, again.Members.Owners.Self.Id);
+        Assert.True(again.Members.Owners.Self.Incarnation.Value > before.Incarnation.Value);
         Assert.InRange(run.Homeless, TimeSpan.Zero, TimeSpan.FromSeconds(2.9));
         Assert.Contains(again.Log.Lines, line => line.Id == 3000);
     }
@@ -254,7 +254,7 @@ public sealed class MembershipTests
         var asked = 0;
         run.Nodes[1].Members.DrainRequested += () => asked++;
         Assert.True(run.Scheduler.Run(() => run.Nodes[0].Store.RequestDrainAsync("n2", CancellationToken.None)));
-        run.Until(() => run.Count(run.Nodes[1]) == 0 && run.HasHomes, s_patience);
+        run.Until(() => run.Count(run.Nodes[1]) == 0 && run.HasHomes, s_timeout);
         run.Advance(2);
         Assert.Equal(1, asked);
         Assert.True(run.Scheduler.Run(() => run.Nodes[1].Members.DrainAsync(CancellationToken.None)));
@@ -268,7 +268,7 @@ public sealed class MembershipTests
         run.StartAll(1);
         Assert.False(run.Scheduler.Run(() => run.Nodes[0].Members.DrainAsync(CancellationToken.None)));
         run.Scheduler.Run(() => run.Nodes[0].Members.DisposeAsync().AsTask());
-        Assert.Equal(HomeKind.Unknown, run.Nodes[0].Members.Homes.Find(new ShardId(0, 1)).Kind);
+        Assert.Equal(HomeKind.Unknown, run.Nodes[0].Members.Owners.Find(new ShardId(0, 1)).Kind);
         run.Nodes[0].IsRunning = false;
         run.Start("n1");
         run.Until(run.IsBalanced, TimeSpan.FromSeconds(0.5));
@@ -292,8 +292,8 @@ public sealed class MembershipTests
         run.Nodes.ForEach(node => node.Store.ReleasesLate = run.Options.LeaseDuration * 0.4
             + TimeSpan.FromMilliseconds(20 * seed));
         run.Start("n3");
-        run.Until(() => run.Nodes.Any(node => node.Log.Lines.Any(line => line.Id == 3016)), s_patience);
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(() => run.Nodes.Any(node => node.Log.Lines.Any(line => line.Id == 3016)), s_timeout);
+        run.Until(run.IsBalanced, s_timeout);
         run.Nodes.ForEach(node => node.Store.ReleasesLate = TimeSpan.Zero);
         run.Advance(3);
         Assert.True(run.IsBalanced());
@@ -307,14 +307,14 @@ public sealed class MembershipTests
         run.Advance(1);
         var restore = run.Database.Save();
         run.Start("n4");
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
 
         // Until all nodes reread the table, two may claim the same shard. Fencing decides whose writes count.
         run.IsChecking = false;
         restore();
         run.Advance(0.5);
         run.IsChecking = true;
-        run.Until(run.IsBalanced, s_patience);
+        run.Until(run.IsBalanced, s_timeout);
         Assert.Contains(run.Nodes.SelectMany(node => node.Log.Lines), line => line.Id == 3009);
         Assert.Contains(run.Nodes[3].Log.Lines, line => line.Id is 3006 or 3033);
     }

@@ -129,13 +129,13 @@ public sealed class WireFormatTests : ISourceRefSerializer
             {
                 new HeldPermitRow
                 {
-                    Subject = HomeKey.Of(Source).ToWire(), Binding = Gateway, Connection = 7, IsPending = true,
+                    Subject = LimitKey.Of(Source).ToWire(), Binding = Gateway, Connection = 7, IsPending = true,
                 },
             },
         },
         ["want-report"] = Shards,
         ["check-reports"] = SourceProtocol.CheckReports.Instance,
-        ["freed"] = new PlaceFreed { Subject = HomeKey.Of(Gateway, RateKey.All).ToWire() },
+        ["freed"] = new PlaceFreed { Subject = LimitKey.Of(Gateway, RateKey.All).ToWire() },
         ["take"] = new SourceProtocol.Take(Gateway, 60),
         ["taken"] = RateVerdict.Taken,
         ["exceeded"] = RateVerdict.Exceeded,

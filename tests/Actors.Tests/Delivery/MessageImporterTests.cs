@@ -126,7 +126,7 @@ public sealed class MessageImporterTests
     }
 
     private static IEnumerable<string> Shown(MaildropSnapshot? snapshot) => snapshot!.Messages.Select(entry =>
-        snapshot.ForeignUniqueIds is { } foreign && !foreign.Of(entry.Number).IsEmpty
-            ? Encoding.ASCII.GetString(foreign.Of(entry.Number))
+        snapshot.ForeignUniqueIds is { } importedIds && !importedIds.Of(entry.Number).IsEmpty
+            ? Encoding.ASCII.GetString(importedIds.Of(entry.Number))
             : $"{entry.Number.Value}");
 }

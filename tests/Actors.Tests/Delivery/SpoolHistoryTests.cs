@@ -66,7 +66,7 @@ public sealed class SpoolHistoryTests
                 });
             run.Store.CommitTime = TimeSpan.FromMilliseconds(seed % 3);
             run.Scheduler.Run(() => Task.WhenAll(
-                ClientAsync(run), ClientAsync(run), ClientAsync(run), TroubleAsync(run)));
+                ClientAsync(run), ClientAsync(run), ClientAsync(run), InjectFaultsAsync(run)));
             Spooled = (int)run.Store.Spool.NextId().Value - 1;
             run.Store.CommitsToFail = run.Store.LoadsToFail = run.Store.PlacesToRefuse = run.Store.TurnsToBreak = 0;
             Heal(run);
@@ -92,23 +92,23 @@ public sealed class SpoolHistoryTests
             {
                 await run.WaitAsync(TimeSpan.FromMilliseconds(_random.Next(1500)));
                 var to = Mailboxes.Where(_ => _random.Next(2) == 0).DefaultIfEmpty(Bob).ToArray();
-                using var hurry = new CancellationTokenSource();
+                using var stopWaiting = new CancellationTokenSource();
                 var delay = TimeSpan.FromMilliseconds(_random.Next(3) * _random.Next(10_000));
-                var verdict = run.AcceptAsync(delay, hurry.Token, to);
+                var verdict = run.AcceptAsync(delay, stopWaiting.Token, to);
                 var body = run.LastBody;
                 _sent.Add(body, to);
                 var crash = _crash.Task;
                 if (_random.Next(4) == 0)
                 {
                     await run.WaitAsync(TimeSpan.FromMilliseconds(_random.Next(3000)));
-                    hurry.Cancel();
+                    stopWaiting.Cancel();
                 }
 
                 _answers[body] = await Task.WhenAny(verdict, crash) == verdict ? await verdict : null;
             }
         }
 
-        private async Task TroubleAsync(MailboxRun run)
+        private async Task InjectFaultsAsync(MailboxRun run)
         {
             for (var i = 0; i < 40; i++)
             {

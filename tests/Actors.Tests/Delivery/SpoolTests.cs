@@ -84,19 +84,19 @@ public sealed class SpoolTests
     public void A_session_with_no_time_left_gets_250_immediately()
     {
         using var run = new MailboxRun();
-        using var hurry = new CancellationTokenSource();
+        using var stopWaiting = new CancellationTokenSource();
         run.Scheduler.Run(async () =>
         {
             run.Store.Unreadable.Add(Alice);
-            var verdict = run.AcceptAsync(Delay, hurry.Token, Alice);
+            var verdict = run.AcceptAsync(Delay, stopWaiting.Token, Alice);
             await run.WaitAsync(TimeSpan.FromSeconds(5));
             Assert.False(verdict.IsCompleted);
-            hurry.Cancel();
+            stopWaiting.Cancel();
             Assert.Equal(AcceptVerdict.Committed, await verdict);
             Assert.Equal(TimeSpan.FromSeconds(5), run.Scheduler.Time.Now);
 
             // If the session is already out of time, it waits for the commit but not for the delivery.
-            Assert.Equal(AcceptVerdict.Committed, await run.AcceptAsync(Delay, hurry.Token, Alice));
+            Assert.Equal(AcceptVerdict.Committed, await run.AcceptAsync(Delay, stopWaiting.Token, Alice));
             Assert.Equal(2, run.Store.Spool.Rows.Count);
         });
     }

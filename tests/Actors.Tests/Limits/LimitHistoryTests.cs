@@ -72,7 +72,7 @@ public sealed class LimitHistoryTests
         {
             _run.Log.OnLine = NoteRestart;
             _run.Scheduler.Run(() => Task.WhenAll(
-                [.. Enumerable.Range(0, Clients).Select(_ => ClientAsync()), TroubleAsync()]));
+                [.. Enumerable.Range(0, Clients).Select(_ => ClientAsync()), InjectFaultsAsync()]));
             Assert.True(_restarts >= _run.Restarts, "A restart was not noticed.");
             _run.Time.Faults = 0;
             _run.Scheduler.Advance(TimeSpan.FromMinutes(3));
@@ -171,7 +171,7 @@ public sealed class LimitHistoryTests
         {
             foreach (var ((source, _), counts) in _model)
             {
-                var home = $"/{HomeKey.Of(source).ToEntityId()}: ";
+                var home = $"/{LimitKey.Of(source).ToEntityId()}: ";
                 if (line.Contains(home, StringComparison.Ordinal))
                 {
                     counts.RestartedAt = Now;
@@ -180,7 +180,7 @@ public sealed class LimitHistoryTests
             }
         }
 
-        private async Task TroubleAsync()
+        private async Task InjectFaultsAsync()
         {
             for (var step = 0; step < Steps; step++)
             {

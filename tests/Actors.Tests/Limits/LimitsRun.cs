@@ -60,7 +60,7 @@ internal sealed class LimitsRun : IDisposable
 
     public long Permits => Gauge("mailcluster.limits.permits");
 
-    public long Debts => Gauge("mailcluster.limits.debts");
+    public long Tarpit => Gauge("mailcluster.limits.debts");
 
     /// <summary>The number of admission requests, regardless of their verdict.</summary>
     public long Admissions => _sums.Where(sum => sum.Key.StartsWith(

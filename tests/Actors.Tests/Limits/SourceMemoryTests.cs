@@ -47,19 +47,19 @@ public sealed class SourceMemoryTests
     {
         // Leave the previous test's stack, which still references that test's objects.
         await Task.Yield();
-        const int Debts = 1_000_000;
-        var debts = new TarpitDelays(new SourceLimitOptions(), TimeProvider.System, new HomeKey.Comparer(0));
+        const int Tarpit = 1_000_000;
+        var debts = new TarpitDelays(new SourceLimitOptions(), TimeProvider.System, new LimitKey.Comparer(0));
         var before = SettledMemory.Read();
-        for (ulong i = 0; i < Debts + 1000; i++)
+        for (ulong i = 0; i < Tarpit + 1000; i++)
         {
-            debts.Owe(HomeKey.Of(Key(i)));
+            debts.Owe(LimitKey.Of(Key(i)));
         }
 
-        var each = (SettledMemory.Read() - before) / (double)Debts;
+        var each = (SettledMemory.Read() - before) / (double)Tarpit;
         TestContext.Current.TestOutputHelper?.WriteLine($"debt {each:F1} octets");
         Assert.InRange(each, 1, 64);
-        Assert.False(debts.Pay(HomeKey.Of(Key(0))));
-        Assert.True(debts.Pay(HomeKey.Of(Key(Debts))));
+        Assert.False(debts.Pay(LimitKey.Of(Key(0))));
+        Assert.True(debts.Pay(LimitKey.Of(Key(Tarpit))));
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class TarpitDebtTests : IDisposable
         Assert.Equal(Admission.Admitted, _run.Admit(1, 9, Other));
         Assert.Equal(Admission.AdmittedOwing, _run.Admit(2, 9, Source, Submission));
         Assert.Equal(Admission.Admitted, _run.Admit(3, 9));
-        Assert.Equal(0, _run.Debts);
+        Assert.Equal(0, _run.Tarpit);
     }
 
     [Fact]
@@ -37,10 +37,10 @@ public sealed class TarpitDebtTests : IDisposable
         _run.Limits.OweTarpit(Source);
         _run.Limits.OweTarpit(Other);
         _run.Scheduler.Advance(TimeSpan.FromSeconds(599.9));
-        Assert.Equal((0, 2), (_run.Homes, _run.Debts));
+        Assert.Equal((0, 2), (_run.Homes, _run.Tarpit));
         Assert.Equal(Admission.AdmittedOwing, _run.Admit(1, 9));
         _run.Scheduler.Advance(TimeSpan.FromSeconds(0.1));
-        Assert.Equal(0, _run.Debts);
+        Assert.Equal(0, _run.Tarpit);
         Assert.Equal(Admission.Admitted, _run.Admit(2, 9, Other));
     }
 
@@ -64,7 +64,7 @@ public sealed class TarpitDebtTests : IDisposable
             run.Scheduler.RunUntilIdle();
         }
 
-        Assert.Equal(1000, run.Debts);
+        Assert.Equal(1000, run.Tarpit);
         Assert.Equal(Admission.Admitted, run.Admit(1, 9, new SourceKey(true, 0)));
         Assert.Equal(Admission.AdmittedOwing, run.Admit(2, 9, new SourceKey(true, 1)));
     }

@@ -27,14 +27,14 @@ public sealed class JunkTests
         MessageTraits traits, string? use, uint uidNext, int expected)
     {
         var state = new MailboxState(new MailboxId(1), default, default, new Uid(50), []);
-        var book = new FolderBook(
+        var folders = new FolderBook(
             [
                 new FolderPlace(FolderId.Inbox, new UidValidity(1), new Uid(50), 0),
                 new FolderPlace(new FolderId(2), new UidValidity(2), new Uid(uidNext), 0, use),
             ],
             [], new FolderId(3), new UidValidity(3));
         var command = new MailboxCommand.Deliver(new BodyId(1), 100, 103, traits);
-        var added = (MailboxEvent.MessageAdded)MailboxDecider.Decide(state, command, Now, book.Junk).Event!;
+        var added = (MailboxEvent.MessageAdded)MailboxDecider.Decide(state, command, Now, folders.Junk).Event!;
 
         Assert.Equal((expected, expected == 2 ? 7u : 50u), (added.Folder.Value, added.Uid.Value));
         Assert.Equal(traits & ~MessageTraits.Junk, added.Traits);
@@ -46,18 +46,19 @@ public sealed class JunkTests
     [Fact]
     public void The_oldest_junk_folder_is_used_and_after_its_deletion_the_next()
     {
-        var book = new FolderBook([], [], new FolderId(2), new UidValidity(2));
-        Assert.Null(book.Junk);
+        var folders = new FolderBook([], [], new FolderId(2), new UidValidity(2));
+        Assert.Null(folders.Junk);
         foreach (var id in (int[])[2, 3, 4])
         {
-            book.Add(new FolderPlace(new FolderId(id), new UidValidity(2), new Uid(1), 0, id == 2 ? null : "\\Junk"));
+            folders.Add(
+                new FolderPlace(new FolderId(id), new UidValidity(2), new Uid(1), 0, id == 2 ? null : "\\Junk"));
         }
 
-        Assert.Equal(3, book.Junk!.Id.Value);
-        book.Remove(new FolderId(3));
-        Assert.Equal(4, book.Junk!.Id.Value);
-        book.Remove(new FolderId(4));
-        Assert.Null(book.Junk);
+        Assert.Equal(3, folders.Junk!.Id.Value);
+        folders.Remove(new FolderId(3));
+        Assert.Equal(4, folders.Junk!.Id.Value);
+        folders.Remove(new FolderId(4));
+        Assert.Null(folders.Junk);
     }
 
     [Fact]
@@ -66,7 +67,7 @@ public sealed class JunkTests
         using var run = new MailboxRun();
         run.Store.AddJunkFolder(Alice);
         var news = new List<ModSeq>();
-        run.Region.News.Add(Alice, news.Add);
+        run.Region.Notifications.Add(Alice, news.Add);
         run.Scheduler.Run(async () =>
         {
             Assert.Equal(AcceptVerdict.Committed, await AcceptAsync(run.Acceptor, run.Store.NextId(), Alice, Bob));

@@ -67,7 +67,7 @@ public sealed class MailboxHistoryTests
                 });
             run.Store.CommitTime = TimeSpan.FromMilliseconds(seed % 3);
             run.Scheduler.Run(() => Task.WhenAll(
-                ClientAsync(run), ClientAsync(run), ClientAsync(run), ClientAsync(run), TroubleAsync(run)));
+                ClientAsync(run), ClientAsync(run), ClientAsync(run), ClientAsync(run), InjectFaultsAsync(run)));
             run.Store.CommitsToFail = run.Store.LoadsToFail = run.Store.PlacesToRefuse = run.Store.TurnsToBreak = 0;
             run.Scheduler.Advance(TimeSpan.FromMinutes(1));
             CheckStore(run);
@@ -123,7 +123,7 @@ public sealed class MailboxHistoryTests
             }
         }
 
-        private async Task TroubleAsync(MailboxRun run)
+        private async Task InjectFaultsAsync(MailboxRun run)
         {
             for (var i = 0; i < 30; i++)
             {

@@ -108,12 +108,12 @@ internal sealed class MailboxRun : IDisposable
         AcceptAsync(TimeSpan.FromSeconds(30), CancellationToken.None, mailboxes);
 
     public Task<AcceptVerdict> AcceptAsync(
-        TimeSpan acknowledgementDelay, CancellationToken hurry, params ReadOnlySpan<MailboxId> mailboxes)
+        TimeSpan acknowledgementDelay, CancellationToken stopWaiting, params ReadOnlySpan<MailboxId> mailboxes)
     {
         LastBody = Store.NextId();
         var message = new AcceptedMessage(
             LastBody, new byte[100], MessageOctets, 0, MessageOctets + 3, Envelopes.To(mailboxes));
-        return Acceptor.AcceptAsync(message, acknowledgementDelay, hurry).AsTask();
+        return Acceptor.AcceptAsync(message, acknowledgementDelay, stopWaiting).AsTask();
     }
 
     public Task<ImportVerdict> ImportAsync(string key, string? uniqueId = null) =>

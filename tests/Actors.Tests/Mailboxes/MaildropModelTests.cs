@@ -79,7 +79,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             });
             _node = new CrashingNode(run);
             run.Scheduler.Run(() => Task.WhenAll(
-                [.. Enumerable.Range(0, Clients).Select(_ => ClientAsync(run)), TroubleAsync(run)]));
+                [.. Enumerable.Range(0, Clients).Select(_ => ClientAsync(run)), InjectFaultsAsync(run)]));
             run.Store.CommitsToFail = run.Store.LoadsToFail = run.Store.PlacesToRefuse = 0;
             Crash(run);
             run.Scheduler.Advance(TimeSpan.FromMinutes(1));
@@ -209,7 +209,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
             }
         }
 
-        private async Task TroubleAsync(MailboxRun run)
+        private async Task InjectFaultsAsync(MailboxRun run)
         {
             while (_step < steps)
             {

@@ -28,7 +28,7 @@ public sealed class OutboundFaultTests : IDisposable
             await _run.Queue.LeaveAsync([QueueKey.ShardOf("a.test")]);
             return true;
         });
-        _run.Queue.HomesArrived();
+        _run.Queue.ShardsAcquired();
         Send("carol@b.test");
 
         Pass(10);
@@ -303,7 +303,7 @@ public sealed class OutboundFaultTests : IDisposable
         Pass(1);
 
         Assert.Equal(1, _run.Hosts.Taken("after@a.test"));
-        Assert.Empty(_run.Store.Spool.Outbound.Troubles);
+        Assert.Empty(_run.Store.Spool.Outbound.Failures);
         Assert.InRange(_run.Hosts.Transfers.Count, 3, 5);
         Assert.All(_run.Store.Spool.Rows.Values, row => Assert.Equal("relay.tenant.test: No answer", row.LastError));
         Pass(7200);
@@ -377,7 +377,7 @@ public sealed class OutboundFaultTests : IDisposable
         Pass(60);
 
         Assert.Equal("bob@a.test", Assert.Single(_run.Store.Spool.Rows).Value.Envelope.Recipient);
-        Assert.Equal(1, Assert.Single(_run.Store.Spool.Outbound.Troubles).Value.Failures);
+        Assert.Equal(1, Assert.Single(_run.Store.Spool.Outbound.Failures).Value.Failures);
         _run.Hosts.Silent.Clear();
         Pass(200);
         Assert.Empty(_run.Store.Spool.Rows);

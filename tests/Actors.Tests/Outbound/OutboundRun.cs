@@ -129,11 +129,11 @@ internal sealed class OutboundRun : IDisposable
             _directory, new AccountOptions { ForwardsElsewhere = true }, Scheduler.Time, new AccountMetrics(_meters));
         var senders = new ForwardedSenders(new SenderRewriting([new byte[] { 1, 2, 3 }]), directory);
         Routes = new RecipientRoutes(directory, senders, Scheduler.Time);
-        var tells = Tells = new OutboundTells();
+        var notifications = Tells = new OutboundTells();
         var spool = new Spool(
             system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
             trace: Trace, elsewhere: new ElsewhereRows(
-                Store.Spool, tells, _options, metrics, Scheduler.Time, NullLoggerFactory.Instance));
+                Store.Spool, notifications, _options, metrics, Scheduler.Time, NullLoggerFactory.Instance));
         var reports = new SenderReports(
             Routes, new Bodies(Store, this), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
             NullLoggerFactory.Instance);
@@ -141,7 +141,8 @@ internal sealed class OutboundRun : IDisposable
             region, spool, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters),
             NullLoggerFactory.Instance, answers: new DeliveryAnswers(reports, null, spool, Scheduler.Time));
         Queue = new OutboundMail(
-            system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, tells, _options,
+            system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, notifications,
+            _options,
             metrics, NullLoggerFactory.Instance, Trace, limits, standings: null, trial: new(false, () => IsTrial));
     }
 

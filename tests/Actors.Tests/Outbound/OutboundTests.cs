@@ -102,7 +102,7 @@ public sealed class OutboundTests : IDisposable
 
         _run.Scheduler.Advance(TimeSpan.FromMinutes(4));
         Assert.True(_run.Hosts.Transfers.Count < 8, $"{_run.Hosts.Transfers.Count} attempts");
-        Assert.Equal("mx.dead.test", Assert.Single(_run.Store.Spool.Outbound.Troubles).Value.Host);
+        Assert.Equal("mx.dead.test", Assert.Single(_run.Store.Spool.Outbound.Failures).Value.Host);
 
         _run.Scheduler.Advance(TimeSpan.FromHours(7));
         Assert.Equal(30, Reports("Action: delayed"));
@@ -129,7 +129,7 @@ public sealed class OutboundTests : IDisposable
             Assert.InRange(before - rows.Count, 0, 60);
         }
 
-        var last = _run.Store.Spool.Outbound.Troubles.Values.MaxBy(static trouble => trouble.NextAttempt)!.Domain;
+        var last = _run.Store.Spool.Outbound.Failures.Values.MaxBy(static failure => failure.NextAttempt)!.Domain;
         Send($"new@{last}");
         _run.Scheduler.Advance(TimeSpan.FromSeconds(1));
         Assert.DoesNotContain(rows.Values, row => row.Remote?.Queue.Domain == last);
@@ -154,7 +154,7 @@ public sealed class OutboundTests : IDisposable
 
         Assert.Equal(500, Enumerable.Range(0, 500).Sum(i => _run.Hosts.Taken($"user{i}@a.test")));
         Assert.Empty(_run.Store.Spool.Rows);
-        Assert.Empty(_run.Store.Spool.Outbound.Troubles);
+        Assert.Empty(_run.Store.Spool.Outbound.Failures);
         Assert.Equal(20, _run.Hosts.MostUnderWay);
     }
 

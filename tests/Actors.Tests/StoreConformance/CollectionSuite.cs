@@ -239,7 +239,7 @@ public abstract class CollectionSuite(IStoreEngine engine) : StoreSuite(engine)
             var region = new MailboxRegion(
                 new ShardActors(_system), _store.Mailboxes, _store.Committer, new MailboxOptions(),
                 new MailboxMetrics(_meters), NullLoggerFactory.Instance, new(_quotas, _store.Bodies, metrics));
-            region.Parts.Collections = new(() => suite.Reads, () => this);
+            region.Dependencies.Collections = new(() => suite.Reads, () => this);
             Changes = new CollectionChanges(region);
         }
 

@@ -42,7 +42,7 @@ internal sealed class MailboxesOnStore : ICommitter, IMailboxStore, IAsyncDispos
 
     public Maildrops Maildrops { get; }
 
-    public MailboxDependencies Parts => _region.Parts;
+    public MailboxDependencies Dependencies => _region.Dependencies;
 
     public OpenFolders Folders { get; }
 

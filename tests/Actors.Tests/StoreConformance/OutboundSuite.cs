@@ -48,7 +48,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     {
         var alice = await Store.AddUserAsync();
         var body = Store.Body("text");
-        ReportWishes[] wishes =
+        ReportWishes[] dsnOptions =
         [
             ReportWishes.None,
             new(NotifyOn.Never),
@@ -58,7 +58,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         ];
         SpoolRow[] rows =
         [
-            .. wishes.SelectMany(wish => (SpoolRow[])[
+            .. dsnOptions.SelectMany(wish => (SpoolRow[])[
                 Wishing(Row(Queue, body, SpoolMarks.DelayTold | SpoolMarks.RequiresTls), wish),
                 Wishing(Row(new QueueKey("[192.0.2.1]", default), body), wish),
                 Wishing(Row(Queue, body) with { Remote = null, Mailbox = alice }, wish)]),
@@ -72,8 +72,8 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(rows.Length, Store.Spool.Count);
         Assert.Equal(Start, await Store.Spool.FindOldestAsync(Token));
 
-        static SpoolRow Wishing(SpoolRow row, ReportWishes wishes) =>
-            row with { Envelope = row.Envelope with { Wishes = wishes } };
+        static SpoolRow Wishing(SpoolRow row, ReportWishes dsnOptions) =>
+            row with { Envelope = row.Envelope with { Wishes = dsnOptions } };
     }
 
     [Fact]
@@ -421,13 +421,13 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task A_domain_failure_replaces_the_previous_one_and_is_cleared_once()
     {
-        var trouble = new DomainTrouble(
+        var failure = new DomainTrouble(
             "remote.test", 1, Start, Start + TimeSpan.FromMinutes(5), "mx.remote.test", "450 \0 later");
-        var worse = trouble with { Failures = 2, NextAttempt = Start + TimeSpan.FromHours(1), Host = "" };
-        var other = trouble with { Domain = "[IPv6:2001:db8::1]", Answer = "no answer" };
-        await Store.CommitAsync(new StoreOperation.NoteTrouble(trouble), new StoreOperation.NoteTrouble(other));
+        var worse = failure with { Failures = 2, NextAttempt = Start + TimeSpan.FromHours(1), Host = "" };
+        var other = failure with { Domain = "[IPv6:2001:db8::1]", Answer = "no answer" };
+        await Store.CommitAsync(new StoreOperation.NoteTrouble(failure), new StoreOperation.NoteTrouble(other));
         Assert.Equal(
-            trouble with { Answer = "450 \uFFFD later" },
+            failure with { Answer = "450 \uFFFD later" },
             await Store.Outbound.FindTroubleAsync("remote.test", Token));
 
         Assert.Equal(

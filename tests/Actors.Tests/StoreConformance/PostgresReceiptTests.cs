@@ -65,7 +65,7 @@ public sealed class PostgresReceiptTests() : StoreSuite(new PostgresEngine())
     {
         await using var node = new MailboxesOnStore(Store);
         var collections = new CollectionStore(((PostgresMailStore)Store).Engine);
-        node.Parts.Collections = new(() => collections, () => throw new NotSupportedException());
+        node.Dependencies.Collections = new(() => collections, () => throw new NotSupportedException());
         var alice = await Store.AddUserAsync();
         var change = new CollectionChange(
             [new CollectionWrite.Put(Collection.DefaultCalendarId, "a.ics", [1], new("a", "VEVENT", null, null))]);

@@ -85,11 +85,11 @@ public sealed class PostgresSilenceTests
         const int AttemptsMax = 30;
         for (var attempt = 1; ; attempt++)
         {
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(Token);
-            patience.CancelAfter(deadline);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
+            timeout.CancelAfter(deadline);
             try
             {
-                return await ask(patience.Token);
+                return await ask(timeout.Token);
             }
             catch (Exception e) when (
                 attempt < AttemptsMax && e is OperationCanceledException or StoreUnavailableException)

@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 /// <summary>Tests downloads that continue on a reader thread of the embedded store.</summary>
 public sealed class ReadersTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly SqliteEngine _engine = new();
 
@@ -20,7 +20,7 @@ public sealed class ReadersTests : IDisposable
         await using var store = await _engine.OpenAsync(TimeProvider.System);
 
         var isAnswered = await OnReaderAsync(store, () => Task.FromResult(
-            Task.Run(() => store.Bodies.ExistsAsync(new(1), Token).AsTask()).Wait(Patience)));
+            Task.Run(() => store.Bodies.ExistsAsync(new(1), Token).AsTask()).Wait(Timeout)));
 
         Assert.True(isAnswered);
     }
@@ -34,7 +34,7 @@ public sealed class ReadersTests : IDisposable
         {
             await store.DisposeAsync().ConfigureAwait(false);
             return true;
-        }).WaitAsync(Patience, Token);
+        }).WaitAsync(Timeout, Token);
 
         await Assert.ThrowsAsync<StoreUnavailableException>(() => store.Bodies.ExistsAsync(new(1), Token).AsTask());
     }

@@ -105,8 +105,8 @@ public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)
     {
         var alice = await UserAsync("alice");
         var now = Time.GetUtcNow();
-        var trouble = new DomainTrouble("remote.test", 1, now, now + TimeSpan.FromHours(1), "", "no answer");
-        await Store.CommitAsync(Count(alice, now, 5), new StoreOperation.NoteTrouble(trouble));
+        var failure = new DomainTrouble("remote.test", 1, now, now + TimeSpan.FromHours(1), "", "no answer");
+        await Store.CommitAsync(Count(alice, now, 5), new StoreOperation.NoteTrouble(failure));
 
         Time.Move(TimeSpan.FromHours(23));
         await Engine.SweepAsync(Store);

@@ -11,7 +11,7 @@ internal sealed class KeptTrace : ITraceStore
 {
     private readonly SortedDictionary<long, TraceBlock> _blocks = [];
 
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     /// <summary>The events, in the order in which they were added.</summary>
     public TraceEvent[] Events
@@ -35,7 +35,7 @@ internal sealed class KeptTrace : ITraceStore
         ImmutableArray<TraceBlock> blocks, int month, ImmutableArray<KeyValuePair<long, MailTraffic>> traffic,
         CancellationToken cancellationToken)
     {
-        if (IsAway)
+        if (IsUnavailable)
         {
             throw new StoreUnavailableException("away");
         }

@@ -36,7 +36,7 @@ public sealed class MailTraceTests : IDisposable
     [Fact]
     public async Task During_a_store_outage_events_are_buffered_up_to_the_limit()
     {
-        var store = new KeptTrace { IsAway = true };
+        var store = new KeptTrace { IsUnavailable = true };
         await using var trace = new MailTrace(
             store, new MailTraceOptions { BlocksWaitingMax = 2 }, TimeProvider.System, new TraceMetrics(_meters),
             NullLoggerFactory.Instance);
@@ -51,7 +51,7 @@ public sealed class MailTraceTests : IDisposable
         }
 
         Assert.Empty(store.Events);
-        store.IsAway = false;
+        store.IsUnavailable = false;
         await trace.FlushAsync(CancellationToken.None);
         var kept = store.Events.Length;
         Assert.InRange(kept, 2 * TraceBlockWriter.OctetsFull / 400, 4 * TraceBlockWriter.OctetsFull / reason.Length);

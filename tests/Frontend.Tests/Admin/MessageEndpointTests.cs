@@ -78,10 +78,10 @@ public sealed class MessageEndpointTests(RunningNode node) : IClassFixture<Runni
     {
         using var client = node.Client();
         await AddUserAsync(client, "wrong.test");
-        using var stranger = node.Client("wrong");
+        using var outsider = node.Client("wrong");
         using var json = await client.PostAsJsonAsync(
             "/admin/v1/mailboxes/ann@wrong.test/messages", new { }, Cancelled);
-        using var noToken = await PostAsync(stranger, "ann@wrong.test", Part("k", "x"));
+        using var noToken = await PostAsync(outsider, "ann@wrong.test", Part("k", "x"));
         using var noMailbox = await PostAsync(client, "nobody@wrong.test", Part("k", "x"));
         using var broken = new ByteArrayContent(
             "--b\r\nIdempotency-Key: k\r\nInternal-Date: 2011-07-08T12:08:34Z\r\n\r\ncut off"u8.ToArray());

@@ -42,10 +42,10 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     public async Task A_generated_password_is_shown_and_works()
     {
         await Run("domain", "add", "made.test");
-        var said = (await Run("user", "add", "ann@made.test")).Output;
+        var text = (await Run("user", "add", "ann@made.test")).Output;
         var account = await node.Node.Store.Directory.FindAccountAsync("ann", "made.test", Cancelled);
 
-        var password = said.Trim()[(said.Trim().LastIndexOf(' ') + 1)..];
+        var password = text.Trim()[(text.Trim().LastIndexOf(' ') + 1)..];
         Assert.Equal(20, password.Length);
         Assert.True(ScramSha256.Matches(account!.Keys!, password));
     }

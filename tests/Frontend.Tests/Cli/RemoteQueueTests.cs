@@ -75,7 +75,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
     public async Task Mail_for_an_unreachable_domain_shows_the_attempts_at_the_domain()
     {
         var row = await SpoolAsync("dead.test", "ann@a.test");
-        var trouble = await NoteTroubleAsync("dead.test");
+        var failure = await NoteTroubleAsync("dead.test");
 
         var list = await CommandRun.ToAsync(node, "queue", "list", "--domain", "dead.test");
         var shown = await CommandRun.ToAsync(node, "queue", "show", $"{row.Id.Value}");
@@ -88,7 +88,7 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
         Assert.Equal(
             "No server of dead.test has accepted mail since 2026-01-01 00:00 UTC (30 attempts). Failure at mx.dead.test: "
                 + "No answer. Next attempt now.",
-            QueueReason.Of(row, trouble, isOn: true, trouble.NextAttempt.AddMinutes(1)));
+            QueueReason.Of(row, failure, isOn: true, failure.NextAttempt.AddMinutes(1)));
     }
 
     [Fact]
@@ -127,9 +127,9 @@ public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNo
 
     private async Task<DomainTrouble> NoteTroubleAsync(string domain)
     {
-        var trouble = new DomainTrouble(domain, 30, Queued, Queued.AddDays(2), $"mx.{domain}", "No answer");
-        await CommitAsync(new StoreOperation.NoteTrouble(trouble));
-        return trouble;
+        var failure = new DomainTrouble(domain, 30, Queued, Queued.AddDays(2), $"mx.{domain}", "No answer");
+        await CommitAsync(new StoreOperation.NoteTrouble(failure));
+        return failure;
     }
 
     private async Task<SpoolRow> SpoolAsync(

@@ -94,9 +94,9 @@ internal sealed partial class ServingProcess : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (_output.Find(line => wanted(line)) is { } said)
+            if (_output.Find(line => wanted(line)) is { } text)
             {
-                return Task.FromResult(said);
+                return Task.FromResult(text);
             }
 
             var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -82,10 +82,10 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("\"id\" is not valid", "trace", "--id", "no-number")]
     [InlineData("\"id\" is not valid", "trace", "--id", "FFFFFFFFFFFFFFFFFF")]
     [InlineData("\"event\" is not valid", "trace", "--event", "lost")]
-    public async Task An_impossible_change_is_refused_with_the_value(string said, params string[] words)
+    public async Task An_impossible_change_is_refused_with_the_value(string text, params string[] words)
     {
         _ = await RunAsync("tenant", "add", "demo2");
-        await RefusedAsync(said, words);
+        await RefusedAsync(text, words);
     }
 
     [Theory]
@@ -134,11 +134,11 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
         return output;
     }
 
-    private async Task RefusedAsync(string said, params string[] words)
+    private async Task RefusedAsync(string text, params string[] words)
     {
         var (code, output) = await RunAsync(words);
         Assert.Equal(ExitCode.Refused, code);
-        Assert.Contains(said, output, StringComparison.Ordinal);
+        Assert.Contains(text, output, StringComparison.Ordinal);
     }
 
     private async Task<(int Code, string Output)> RunAsync(params string[] words)

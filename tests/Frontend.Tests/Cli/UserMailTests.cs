@@ -138,10 +138,10 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("The list of targets is not valid", "ann@{0}")]
     [InlineData("The target nobody is not valid", "nobody")]
     [InlineData("The target *@x.test is not valid", "*@x.test")]
-    public async Task An_invalid_address_is_refused_as_a_target(string said, string target)
+    public async Task An_invalid_address_is_refused_as_a_target(string text, string target)
     {
         await AddUsersAsync();
-        await RefusedAsync(said, "user", "forward", Ann, string.Format(null, target, _domain));
+        await RefusedAsync(text, "user", "forward", Ann, string.Format(null, target, _domain));
     }
 
     [Theory]
@@ -183,10 +183,10 @@ public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>
         return run.Output + run.Error;
     }
 
-    private async Task RefusedAsync(string said, params string[] words)
+    private async Task RefusedAsync(string text, params string[] words)
     {
         var run = await CommandRun.ToAsync(node, words);
         Assert.Equal(ExitCode.Refused, run.Code);
-        Assert.Contains(said, run.Error, StringComparison.Ordinal);
+        Assert.Contains(text, run.Error, StringComparison.Ordinal);
     }
 }

@@ -105,12 +105,12 @@ public sealed class LinkHandshakeTests
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         await LinkHost.LinkAsync(one, two);
         var before = one.Log.Count(line => line.Level > LogLevel.Information);
-        for (var stranger = 0; stranger < 200; stranger++)
+        for (var outsider = 0; outsider < 200; outsider++)
         {
             using var client = new TcpClient();
             await client.ConnectAsync("127.0.0.1", one.Port, TestContext.Current.CancellationToken);
-            var said = stranger % 2 == 0 ? "GET / HTTP/1.1\r\nHost: x\r\n\r\n" : "\u007f\u007f\u007f\u007f\u007f";
-            await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(said), TestContext.Current.CancellationToken);
+            var text = outsider % 2 == 0 ? "GET / HTTP/1.1\r\nHost: x\r\n\r\n" : "\u007f\u007f\u007f\u007f\u007f";
+            await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(text), TestContext.Current.CancellationToken);
         }
 
         Assert.True(two.TrySend(one.Peer, "still"));

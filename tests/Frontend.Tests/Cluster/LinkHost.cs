@@ -22,7 +22,7 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
 {
     public const string ClusterName = "c1";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly MeterListener _meters = new();
@@ -162,15 +162,15 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
     public static async Task FormClusterAsync(LinkHost founder, LinkHost other)
     {
         var (first, second) = (Akka.Cluster.Cluster.Get(founder._system), Akka.Cluster.Cluster.Get(other._system));
-        await first.JoinAsync(first.SelfAddress).WaitAsync(Patience);
-        await second.JoinAsync(first.SelfAddress).WaitAsync(Patience);
+        await first.JoinAsync(first.SelfAddress).WaitAsync(Timeout);
+        await second.JoinAsync(first.SelfAddress).WaitAsync(Timeout);
         await UntilAsync(() => first.FailureDetector.IsMonitoring(second.SelfAddress));
     }
 
     /// <summary>Polls until the condition holds. The timeout matters only when the test fails.</summary>
     public static async Task UntilAsync(Func<bool> condition)
     {
-        using var bound = new CancellationTokenSource(Patience);
+        using var bound = new CancellationTokenSource(Timeout);
         using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
         while (!condition())
         {

@@ -36,7 +36,7 @@ public sealed class JudgingTests
         var finding = await PlayAsync(id, new Target
         {
             Smtp = smtp.Place, Pop3 = pop3.Place, Tls = TlsUse.None, Pop3Tls = TlsUse.None, User = "ann",
-            Password = "pw", Recipient = "ann@stand.in", Patience = TimeSpan.FromSeconds(2),
+            Password = "pw", Recipient = "ann@stand.in", Timeout = TimeSpan.FromSeconds(2),
         });
 
         // Only the line length probe may pass, because the nonsense is short.

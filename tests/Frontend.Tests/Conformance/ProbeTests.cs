@@ -167,7 +167,7 @@ public sealed class ProbeTests
             Pop3IdleLoggedOn = TimeSpan.FromSeconds(60),
             Pop3CommandSize = StandInPop3.CommandMax,
             Slow = true,
-            Patience = time is null ? TimeSpan.FromSeconds(30) : TimeSpan.FromHours(1),
+            Timeout = time is null ? TimeSpan.FromSeconds(30) : TimeSpan.FromHours(1),
         };
         var visit = new Visit(target, time ?? TimeProvider.System, TestContext.Current.CancellationToken);
         return await Inspection.PlayAsync(Inspection.Probes.Single(probe => probe.Id == id), visit);

@@ -34,8 +34,8 @@ public sealed partial class RowTests
     [InlineData("127.0.0.1:65535", "127.0.0.1", 65535)]
     public void An_endpoint_is_parsed_as_host_and_port(string text, string host, int port)
     {
-        Assert.Equal(new Place(host, port), Place.Parse(text));
-        Assert.Equal(text, Place.Parse(text)!.ToString());
+        Assert.Equal(new TargetEndpoint(host, port), TargetEndpoint.Parse(text));
+        Assert.Equal(text, TargetEndpoint.Parse(text)!.ToString());
     }
 
     [Theory]
@@ -44,7 +44,7 @@ public sealed partial class RowTests
     [InlineData("mx:0")]
     [InlineData("mx:65536")]
     [InlineData("::1:25")]
-    public void An_invalid_endpoint_is_refused(string text) => Assert.Null(Place.Parse(text));
+    public void An_invalid_endpoint_is_refused(string text) => Assert.Null(TargetEndpoint.Parse(text));
 
     [GeneratedRegex(@"^\| ((?:OXSMTP|STANXPOP3|EX07|OFFINT|SUPP)-\S+) \|", RegexOptions.Multiline)]
     private static partial Regex RowId();

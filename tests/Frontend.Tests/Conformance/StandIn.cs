@@ -23,7 +23,7 @@ internal abstract class StandIn : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    public Place Place => new("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port);
+    public TargetEndpoint Place => new("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port);
 
     /// <summary>The virtual clock. If null, the test runs in real time and the server simulates no delays.</summary>
     public ManualTime? Time { get; init; }

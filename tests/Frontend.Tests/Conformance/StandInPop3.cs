@@ -100,9 +100,9 @@ internal sealed class StandInPop3(IReadOnlyDictionary<string, string> lies, Conc
         private async Task EndAsync(TimeSpan silence)
         {
             server.Time!.Advance(silence);
-            if (server.Answer("(idle)", "-ERR idle") is { Length: > 0 } said)
+            if (server.Answer("(idle)", "-ERR idle") is { Length: > 0 } text)
             {
-                await client.SayAsync(said);
+                await client.SayAsync(text);
             }
             else
             {

@@ -24,7 +24,7 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
     private const string Type2 = "TlRMTVNTUAACAAAAAAAAADgAAAAFgomi/wAAAAAAAAAAAAAAAAAAADgAAAAA";
 
     private readonly ConcurrentDictionary<IPAddress, int> _sources = new();
-    private int _debts;
+    private int _delays;
     private int _mails;
 
     /// <summary>The accepted messages.</summary>
@@ -47,7 +47,7 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
         var ofSource = _sources.AddOrUpdate(client.Source, 1, (_, count) => count + 1);
         try
         {
-            if (Time is not null && Interlocked.Exchange(ref _debts, 0) > 0)
+            if (Time is not null && Interlocked.Exchange(ref _delays, 0) > 0)
             {
                 Time.Advance(Tarpit);
             }
@@ -99,7 +99,7 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
                 if (reply[0] is '4' or '5' && server.Time is not null && server.Answer("(tarpit)", "") == "")
                 {
                     server.Time.Advance(Tarpit);
-                    Interlocked.Exchange(ref server._debts, 1);
+                    Interlocked.Exchange(ref server._delays, 1);
                 }
 
                 await client.SayAsync(reply);
@@ -125,9 +125,9 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
 
         private async Task EndAsync(string what, string reply)
         {
-            if (server.Answer(what, reply) is { Length: > 0 } said)
+            if (server.Answer(what, reply) is { Length: > 0 } text)
             {
-                await client.SayAsync(said);
+                await client.SayAsync(text);
             }
             else
             {
@@ -291,14 +291,14 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
 
             await client.SayAsync(server.Answer(
                 string.Join(' ', words), mechanism == "NTLM" ? "334 NTLM supported" : "334 "));
-            var said = await client.HearAsync() ?? "";
-            if (said != "*" && mechanism == "NTLM")
+            var text = await client.HearAsync() ?? "";
+            if (text != "*" && mechanism == "NTLM")
             {
-                await client.SayAsync(server.Answer(said, $"334 {Type2}"));
-                said = await client.HearAsync() ?? "";
+                await client.SayAsync(server.Answer(text, $"334 {Type2}"));
+                text = await client.HearAsync() ?? "";
             }
 
-            return said == "*" ? "501 5.7.0 cancelled" : Password(said);
+            return text == "*" ? "501 5.7.0 cancelled" : Password(text);
         }
 
         private string Password(string base64)

@@ -120,19 +120,19 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
     {
         // The node caches a domain's keys for a minute.
         _time.Elapsed += TimeSpan.FromSeconds(61);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        patience.CancelAfter(TimeSpan.FromMinutes(2));
-        var receiving = ReceiveAsync(patience.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
+        timeout.CancelAfter(TimeSpan.FromMinutes(2));
+        var receiving = ReceiveAsync(timeout.Token);
         var port = _node.Node.Listeners.Single(static listener => listener.Binding == "submission").Endpoint.Port;
         using (var client = new SmtpClient())
         {
             using var sent = new MimeMessage(
                 [MailboxAddress.Parse(User)], [MailboxAddress.Parse("bob@remote.test")], "Signed",
                 new TextPart { Text = "Hello." });
-            await client.ConnectAsync("127.0.0.1", port, SecureSocketOptions.None, patience.Token);
-            await client.AuthenticateAsync(User, Password, patience.Token);
-            await client.SendAsync(sent, patience.Token);
-            await client.DisconnectAsync(quit: true, patience.Token);
+            await client.ConnectAsync("127.0.0.1", port, SecureSocketOptions.None, timeout.Token);
+            await client.AuthenticateAsync(User, Password, timeout.Token);
+            await client.SendAsync(sent, timeout.Token);
+            await client.DisconnectAsync(quit: true, timeout.Token);
         }
 
         using var stream = new MemoryStream(await receiving);

@@ -13,7 +13,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
 {
     private static readonly TimeSpan Whole = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly SeededScheduler _scheduler = new(1);
     private readonly CommitBinding _binding = new(new BindingEdge(
@@ -36,7 +36,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
         await BeginCommitAsync();
         Assert.False(_binding.Hurry.IsCancellationRequested);
         _scheduler.Advance(Whole + IdleClock.Resolution);
-        Assert.True(_binding.Hurry.WaitHandle.WaitOne(Patience));
+        Assert.True(_binding.Hurry.WaitHandle.WaitOne(Timeout));
         _scheduler.Advance(TimeSpan.FromHours(1));
         Assert.False(_client.IsAborted);
         Assert.False(_client.Ended.IsCompleted);
@@ -62,7 +62,7 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
         await BeginCommitAsync();
         var first = _binding.Hurry;
         _clock.RequestDrain();
-        Assert.True(first.WaitHandle.WaitOne(Patience));
+        Assert.True(first.WaitHandle.WaitOne(Timeout));
         _binding.Commit.SetResult("250\r\n");
         Assert.Equal("250\r\n", await _client.ReadAsync());
 
@@ -92,6 +92,6 @@ public sealed class AcceptClockTests : IClassFixture<RunningNode>, IDisposable
     {
         var token = TestContext.Current.CancellationToken;
         await _client.SendAsync("commit\r\n");
-        await _binding.Begun.Reader.ReadAsync(token).AsTask().WaitAsync(Patience, token);
+        await _binding.Begun.Reader.ReadAsync(token).AsTask().WaitAsync(Timeout, token);
     }
 }

@@ -49,8 +49,8 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task Under_load_connections_are_queued_with_users_before_gateway_clients()
     {
-        await using var strangers = Listen(isForStrangers: true);
-        await using var users = Listen(isForStrangers: false);
+        await using var strangers = Listen(isGateway: true);
+        await using var users = Listen(isGateway: false);
         await BeLateAsync(strangers);
         await ConnectAsync(strangers, 12);
         await ConnectAsync(users, 5);
@@ -79,18 +79,18 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task Long_waits_shed_new_connections_starting_with_gateway_clients()
     {
-        await using var strangers = Listen(isForStrangers: true);
-        await using var users = Listen(isForStrangers: false);
+        await using var strangers = Listen(isGateway: true);
+        await using var users = Listen(isGateway: false);
         await BeLateAsync(strangers);
         await ConnectAsync(strangers, 1);
 
         Pass(TimeSpan.FromMilliseconds(300));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: true));
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: false));
+        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
 
         await ConnectAsync(users, 9);
         Pass(TimeSpan.FromMilliseconds(450));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: false));
+        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: false));
 
         // Admit all waiting connections, so that a new one would not have to wait.
         while (_turns.TryDequeue(out var turn))
@@ -99,16 +99,16 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         }
 
         _gate.NoteTurn(TimeSpan.Zero);
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: true));
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: false));
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
         Assert.Equal((1, 9), (await CountAsync(strangers), await CountAsync(users)));
     }
 
     [Fact]
     public async Task A_closing_listener_admits_its_queued_connections()
     {
-        await using var listener = Listen(isForStrangers: true);
-        await using var other = Listen(isForStrangers: true);
+        await using var listener = Listen(isGateway: true);
+        await using var other = Listen(isGateway: true);
         await BeLateAsync(listener);
         await ConnectAsync(other, 2);
         await ConnectAsync(listener, 3);
@@ -128,7 +128,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Fact]
     public async Task A_connection_that_is_never_served_does_not_block_the_queue()
     {
-        await using var listener = Listen(isForStrangers: false);
+        await using var listener = Listen(isGateway: false);
         await BeLateAsync(listener);
         await ConnectAsync(listener, 3);
         _turns.Clear();
@@ -199,12 +199,12 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         }
     }
 
-    private IConnectionListener Listen(bool isForStrangers)
+    private IConnectionListener Listen(bool isGateway)
     {
         BindingEdge binding = new(
             "name", "smtp", [], BindingTls.StartTls, [], null, TimeSpan.FromMinutes(1), new ConnectionSlots(null))
         {
-            IsForStrangers = isForStrangers,
+            IsGateway = isGateway,
         };
         return _transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
     }

@@ -31,14 +31,14 @@ public sealed class CertificateCacheTests : IDisposable
     {
         var issued = _authority.Issue("one");
         var mounted = _secret.Publish(issued.CertificateFile, issued.KeyFile);
-        using var shelf = Shelf(mounted[0], mounted[1]);
-        var first = await SerialAsync(shelf);
+        using var certificates = Shelf(mounted[0], mounted[1]);
+        var first = await SerialAsync(certificates);
 
         _authority.Issue("one");
         _secret.Publish(issued.CertificateFile, issued.KeyFile);
         _time.Advance(LoadedFiles.CheckInterval);
 
-        Assert.NotEqual(first, await SerialAsync(shelf));
+        Assert.NotEqual(first, await SerialAsync(certificates));
         Assert.Contains("Reloaded the certificate", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
@@ -48,23 +48,23 @@ public sealed class CertificateCacheTests : IDisposable
         var issued = _authority.Issue("one");
         var written = File.GetLastWriteTimeUtc(issued.CertificateFile);
         File.SetLastWriteTimeUtc(issued.KeyFile, written);
-        using var shelf = Shelf(issued);
-        var first = await SerialAsync(shelf);
+        using var certificates = Shelf(issued);
+        var first = await SerialAsync(certificates);
 
         _authority.Issue("one");
         File.SetLastWriteTimeUtc(issued.CertificateFile, written);
         File.SetLastWriteTimeUtc(issued.KeyFile, written);
         _time.Advance(LoadedFiles.CheckInterval);
 
-        Assert.NotEqual(first, await SerialAsync(shelf));
+        Assert.NotEqual(first, await SerialAsync(certificates));
     }
 
     [Fact]
     public async Task Files_that_cannot_be_used_leave_the_old_certificate_in_use_and_are_reported_once()
     {
         var issued = _authority.Issue("one");
-        using var shelf = Shelf(issued);
-        var first = await SerialAsync(shelf);
+        using var certificates = Shelf(issued);
+        var first = await SerialAsync(certificates);
 
         // A symbolic link to itself makes even reading the file's metadata fail.
         File.Delete(issued.CertificateFile);
@@ -72,13 +72,13 @@ public sealed class CertificateCacheTests : IDisposable
         _time.Advance(LoadedFiles.CheckInterval);
         _time.Advance(LoadedFiles.CheckInterval);
 
-        Assert.Equal(first, await SerialAsync(shelf));
+        Assert.Equal(first, await SerialAsync(certificates));
         Assert.Contains("keeps using the previous", Assert.Single(_log.Lines), StringComparison.Ordinal);
 
         File.Delete(issued.CertificateFile);
         _authority.Issue("one");
         _time.Advance(LoadedFiles.CheckInterval);
-        Assert.NotEqual(first, await SerialAsync(shelf));
+        Assert.NotEqual(first, await SerialAsync(certificates));
     }
 
     [Fact]
@@ -122,10 +122,10 @@ public sealed class CertificateCacheTests : IDisposable
     private CertificateCache Shelf(string certificate, string key) =>
         new([new CertificateFiles([], certificate, key)], null, "node", _time, _log);
 
-    private static async Task<string> SerialAsync(CertificateCache shelf)
+    private static async Task<string> SerialAsync(CertificateCache certificates)
     {
         var hello = new SslClientHelloInfo("one", SslProtocols.Tls13);
-        var options = await shelf.Handshake(null!, hello, null, TestContext.Current.CancellationToken);
+        var options = await certificates.Handshake(null!, hello, null, TestContext.Current.CancellationToken);
         return options.ServerCertificateContext!.TargetCertificate.SerialNumber;
     }
 }

@@ -48,7 +48,7 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 
         public long ProtocolErrors => 0;
 
-        public void Start(ConnectionSlot place, DateTimeOffset now) => Say(Greeting);
+        public void Start(ConnectionSlot slot, DateTimeOffset now) => Say(Greeting);
 
         public void Line(ReadOnlySpan<byte> line, DateTimeOffset now) => _asks = true;
 
@@ -71,9 +71,9 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
 
             _asks = false;
             turns.AskForCommit(
-                hurry =>
+                stopWaiting =>
                 {
-                    binding.Hurry = hurry;
+                    binding.Hurry = stopWaiting;
                     var commit = binding.Commit = new();
                     binding.Begun.Writer.TryWrite(true);
                     return new ValueTask<string>(commit.Task);
@@ -82,7 +82,7 @@ internal sealed record CommitBinding(BindingEdge Edge) : MailBinding(Edge)
             return true;
         }
 
-        public void Rest()
+        public void ReleaseIdleBuffers()
         {
             binding.Rests++;
             binding._rested.TrySetResult();

@@ -51,11 +51,11 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
         await _system.Terminate();
         var binding = Binding(new SourceRules { PerSource = 1, WhenUnreachable = setting }, max: 10);
 
-        var place = await EnterAsync(binding, "192.0.2.1");
+        var slot = await EnterAsync(binding, "192.0.2.1");
 
-        Assert.Equal(expected, place.Refusal);
-        Assert.Equal(expected is null, place.HasPermit);
-        Assert.Equal(expected is null, place.IsInBinding);
+        Assert.Equal(expected, slot.Refusal);
+        Assert.Equal(expected is null, slot.HasPermit);
+        Assert.Equal(expected is null, slot.IsInBinding);
         Assert.Equal(SmtpGreetingRefusal.NotAvailable, ConnectionRefusals.ForSmtp(ConnectionRefusal.LimitUnknown));
     }
 

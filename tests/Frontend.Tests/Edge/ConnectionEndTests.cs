@@ -68,7 +68,7 @@ public sealed class ConnectionEndTests(RunningNode node) : IClassFixture<Running
 
         public long ProtocolErrors => 0;
 
-        public void Start(ConnectionSlot place, DateTimeOffset now) => throw new NotSupportedException();
+        public void Start(ConnectionSlot slot, DateTimeOffset now) => throw new NotSupportedException();
 
         public void Line(ReadOnlySpan<byte> line, DateTimeOffset now) => throw new NotSupportedException();
 
@@ -82,7 +82,7 @@ public sealed class ConnectionEndTests(RunningNode node) : IClassFixture<Running
 
         public bool CarryOut() => throw new NotSupportedException();
 
-        public void Rest() => throw new NotSupportedException();
+        public void ReleaseIdleBuffers() => throw new NotSupportedException();
 
         public void Abandon() => throw new NotSupportedException();
     }

@@ -55,7 +55,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
         {
             await using var listener = Listen(binding);
             await AwaitAsync(
-                binding.IsForStrangers ? refusal : "let in", listener, binding, () => PlantTurns(Turn * 1.5));
+                binding.IsGateway ? refusal : "let in", listener, binding, () => PlantTurns(Turn * 1.5));
         }
     }
 
@@ -78,7 +78,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
         {
             await using var listener = Listen(binding);
             await AwaitAsync(
-                binding.IsForStrangers ? refusal : "let in", listener, binding, () => PlantCommits(Commit * 2));
+                binding.IsGateway ? refusal : "let in", listener, binding, () => PlantCommits(Commit * 2));
         }
     }
 
@@ -86,24 +86,24 @@ public sealed class MailAcceptTests : IAsyncDisposable
     public void Shedding_ends_after_a_timely_connection_or_one_idle_second()
     {
         const string Because = "are rejected: connections wait too long to be served";
-        Assert.Null(_gate.Why);
+        Assert.Null(_gate.Reason);
         PlantTurns(Turn * 5);
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: false));
-        Assert.Equal($"new connections {Because}", _gate.Why);
+        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: false));
+        Assert.Equal($"new connections {Because}", _gate.Reason);
 
         _gate.NoteTurn(Turn * 1.5);
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: false));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: true));
-        Assert.Equal($"new connections to gateway listeners {Because}", _gate.Why);
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
+        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
+        Assert.Equal($"new connections to gateway listeners {Because}", _gate.Reason);
         _gate.NoteTurn(Turn);
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: true));
-        Assert.Null(_gate.Why);
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
+        Assert.Null(_gate.Reason);
 
         PlantTurns(Turn * 5);
         _time.Advance(TimeSpan.FromMilliseconds(939));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isStranger: true));
+        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
         _time.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal(ShedReason.None, _gate.Judge(isStranger: true));
+        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
                 _gate.NoteCommit(TimeSpan.FromMilliseconds(5));
             }
 
-            Assert.Equal(ShedReason.None, _gate.Judge(isStranger: true));
+            Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
         }
     }
 
@@ -135,7 +135,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
             _time.Advance(TimeSpan.FromMilliseconds(200));
         }
 
-        Assert.Equal(ShedReason.None, off.Judge(isStranger: true));
+        Assert.Equal(ShedReason.None, off.Judge(isGateway: true));
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
 
     private static (BindingEdge Binding, string Refusal)[] Bindings() =>
     [
-        (Binding("smtp", BindingTls.StartTls, isForStrangers: true),
+        (Binding("smtp", BindingTls.StartTls, isGateway: true),
             "421 4.3.2 Too many connections, try again later\r\n"),
         (Binding("smtp", BindingTls.StartTls), "421 4.3.2 Too many connections, try again later\r\n"),
         (Binding("smtp", BindingTls.Implicit), Encoding.Latin1.GetString(Alert)),
@@ -192,10 +192,10 @@ public sealed class MailAcceptTests : IAsyncDisposable
         (Binding("pop3", BindingTls.Implicit), Encoding.Latin1.GetString(Alert)),
     ];
 
-    private static BindingEdge Binding(string protocol, BindingTls tls, bool isForStrangers = false) => new(
+    private static BindingEdge Binding(string protocol, BindingTls tls, bool isGateway = false) => new(
         "name", protocol, [], tls, [], null, TimeSpan.FromMinutes(1), new ConnectionSlots(null))
     {
-        IsForStrangers = isForStrangers,
+        IsGateway = isGateway,
     };
 
     private IConnectionListener Listen(BindingEdge binding) =>

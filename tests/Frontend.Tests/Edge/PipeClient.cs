@@ -28,7 +28,7 @@ internal sealed class PipeClient
         readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, useSynchronizationContext: false);
 
     /// <summary>A reply that never comes fails the test instead of hanging the whole run.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private static long _connections;
 
@@ -115,7 +115,7 @@ internal sealed class PipeClient
     {
         while (true)
         {
-            var result = await _toClient.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            var result = await _toClient.Reader.ReadAsync().AsTask().WaitAsync(Timeout);
             var text = Encoding.UTF8.GetString(result.Buffer);
             var whole = text.Split("\r\n")[..^1].Count(line => line is [_, _, _, ' ', ..]);
             if (whole >= count)
@@ -169,7 +169,7 @@ internal sealed class PipeClient
     {
         while (true)
         {
-            var result = await _toClient.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            var result = await _toClient.Reader.ReadAsync().AsTask().WaitAsync(Timeout);
             var text = Encoding.UTF8.GetString(result.Buffer);
             if (text.EndsWith(end, StringComparison.Ordinal))
             {

@@ -132,7 +132,7 @@ public sealed class TimerWheelTests
     {
         public long Wants => wants;
 
-        public TimerWheel.Place? Place { get; set; }
+        public TimerWheel.Entry? Place { get; set; }
 
         public List<long> Calls { get; } = [];
 

@@ -227,7 +227,7 @@ public sealed class FetchTests : IAsyncDisposable
             + "\r\nMessage-ID: <last@x.test>\r\n\r\n";
         var envelope = await FetchAsync(header + "text\r\n", FetchItems.Envelope);
         Assert.StartsWith("* 1 FETCH (ENVELOPE (NIL \"first\" ", envelope, StringComparison.Ordinal);
-        Assert.InRange(envelope.Length, 1, 2 * HeaderText.OctetsMost);
+        Assert.InRange(envelope.Length, 1, 2 * HeaderText.OctetsMax);
         Assert.InRange(_bodies.Reads, 1, 10);
         Assert.Contains(
             header, await FetchAsync(header + "text\r\n", FetchItems.None, "HEADER"), StringComparison.Ordinal);

@@ -67,7 +67,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     [Fact]
     public async Task Large_folders_leave_room_for_a_small_one_and_a_folder_ends_when_no_index_is_wanted()
     {
-        var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMost);
+        var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMax);
         for (var mailbox = 1; mailbox <= 3; mailbox++)
         {
             _indexer.Add(new(mailbox), FolderId.Inbox, many);
@@ -82,7 +82,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     [Fact]
     public async Task A_full_queue_skips_messages_until_finished_ones_make_room()
     {
-        var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMost);
+        var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMax);
         _index.Writing = (mailbox, texts) =>
         {
             _writes.Add((mailbox.Value, texts.Count));

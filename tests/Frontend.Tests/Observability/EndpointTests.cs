@@ -27,11 +27,11 @@ public sealed class EndpointTests(RunningNode node) : IClassFixture<RunningNode>
         await promtool.StandardInput.WriteAsync(
             await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
         promtool.StandardInput.Close();
-        var said = await promtool.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken)
+        var text = await promtool.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken)
             + await promtool.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         await promtool.WaitForExitAsync(TestContext.Current.CancellationToken);
 
-        Assert.Equal("", said);
+        Assert.Equal("", text);
         Assert.Equal(0, promtool.ExitCode);
     }
 

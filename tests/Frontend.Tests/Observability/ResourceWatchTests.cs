@@ -39,7 +39,7 @@ public sealed class ResourceWatchTests : IDisposable
         Assert.False(watch.IsShort);
         _scheduler.Advance(ResourceWatch.LookInterval);
         Assert.True(watch.IsShort);
-        Assert.Equal("999999 bytes of disk space are free, and the minimum is 1000000", watch.Why);
+        Assert.Equal("999999 bytes of disk space are free, and the minimum is 1000000", watch.Reason);
 
         _disk = () => new(Wanted + 1, 0); // not enough to recover: hysteresis prevents flapping
         _scheduler.Advance(ResourceWatch.LookInterval * 10);
@@ -48,7 +48,7 @@ public sealed class ResourceWatchTests : IDisposable
         _disk = () => new(Wanted * 2, 0);
         _scheduler.Advance(ResourceWatch.LookInterval);
         Assert.False(watch.IsShort);
-        Assert.Null(watch.Why);
+        Assert.Null(watch.Reason);
         Assert.Equal([2500, 2501], _lines.Events);
     }
 
@@ -75,7 +75,7 @@ public sealed class ResourceWatchTests : IDisposable
 
         _files.Write("sys/fs/cgroup/mail/memory.stat", "inactive_file 900000\nactive_file 100000\n");
         _scheduler.Advance(ResourceWatch.LookInterval);
-        Assert.Contains("999000000 of 1000000000", watch.Why, StringComparison.Ordinal);
+        Assert.Contains("999000000 of 1000000000", watch.Reason, StringComparison.Ordinal);
 
         _files.Write("sys/fs/cgroup/mail/memory.current", "500000000");
         _scheduler.Advance(ResourceWatch.LookInterval);
@@ -92,7 +92,7 @@ public sealed class ResourceWatchTests : IDisposable
         _files.Process(kibibytes: 65_537);
         _scheduler.Advance(ResourceWatch.LookInterval);
 
-        Assert.Contains("67109888 bytes of memory, and the limit is 67108864", watch.Why, StringComparison.Ordinal);
+        Assert.Contains("67109888 bytes of memory, and the limit is 67108864", watch.Reason, StringComparison.Ordinal);
     }
 
     [Theory]

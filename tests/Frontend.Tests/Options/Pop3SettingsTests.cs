@@ -127,7 +127,7 @@ public sealed class Pop3SettingsTests
             Assert.Equal(LoginType.PlainTextAuthentication, made.Session.LoginType);
             Assert.Equal(7, made.Session.MaxLogonFailures);
             Assert.Equal(3, made.MaxConnectionsPerUser);
-            Assert.Equal(5, made.Edge.Places.Max);
+            Assert.Equal(5, made.Edge.Slots.Max);
             Assert.Equal(binding.Tls == BindingTls.StartTls, made.Session.OffersStls);
         }
     }

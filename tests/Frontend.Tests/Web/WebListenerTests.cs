@@ -127,11 +127,11 @@ public sealed class WebListenerTests(WebListenerTests.Fixture fixture) : IClassF
     public async Task A_proxy_must_send_its_header_and_nobody_else_may()
     {
         using var proxy = await ConnectAsync("proxied");
-        using var stranger = await ConnectAsync("plain");
+        using var outsider = await ConnectAsync("plain");
 
         Assert.Null(await AskAsync(proxy, Request));
         Assert.StartsWith(
-            "HTTP/1.1 400", await AskAsync(stranger, $"PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n{Request}"),
+            "HTTP/1.1 400", await AskAsync(outsider, $"PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n{Request}"),
             StringComparison.Ordinal);
     }
 

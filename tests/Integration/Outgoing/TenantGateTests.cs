@@ -98,10 +98,10 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Receiver far = fixture.Hosts.Add("far-wild.test");
         Api.AddDomain("wild.test");
         Node.Admin("alias", "add", "*@wild.test", "*@far-wild.test");
-        using Dialogue stranger = Dialogue.Smtp(Node.Smtp);
+        using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
 
-        Assert.Equal("250", Send(stranger, Stranger, "\"Zoe Z\"@wild.test"));
-        Assert.Equal("550", Rcpt(stranger, Stranger, "\"zoe@third.test> ORCPT=rfc822;x\"@wild.test"));
+        Assert.Equal("250", Send(outsider, Stranger, "\"Zoe Z\"@wild.test"));
+        Assert.Equal("550", Rcpt(outsider, Stranger, "\"zoe@third.test> ORCPT=rfc822;x\"@wild.test"));
         Assert.Equal(["\"Zoe Z\"@far-wild.test"], far.Single().Recipients);
     }
 
@@ -111,20 +111,20 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         (Receiver far, Receiver back) = (fixture.Hosts.Add("far-srs.test"), fixture.Hosts.Add("back-srs.test"));
         Api.AddDomain("srs.test");
         Node.Admin("alias", "add", "*@srs.test", "to@far-srs.test");
-        using Dialogue stranger = Dialogue.Smtp(Node.Smtp);
-        Send(stranger, "zoe@back-srs.test", "any@srs.test");
+        using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
+        Send(outsider, "zoe@back-srs.test", "any@srs.test");
         string address = far.Single().Sender;
 
         Api.AddDomain("srs-other.test");
-        Assert.Equal("550", Rcpt(stranger, "", $"{address.Split('@')[0]}@srs-other.test"));
-        Assert.Equal("550", Send(stranger, Stranger, address));
-        Assert.Equal("250", Send(stranger, "", address, from: Stranger));
+        Assert.Equal("550", Rcpt(outsider, "", $"{address.Split('@')[0]}@srs-other.test"));
+        Assert.Equal("550", Send(outsider, Stranger, address));
+        Assert.Equal("250", Send(outsider, "", address, from: Stranger));
         const string Report = "Content-Type: multipart/report; report-type=delivery-status\r\n";
-        Assert.Equal("250", Send(stranger, Stranger, address, header: Report));
+        Assert.Equal("250", Send(outsider, Stranger, address, header: Report));
         Until.True(() => back.Taken.Length == 2, "both reports are passed on");
         Assert.All(back.Taken, report => Assert.Equal("", report.Sender));
         Node.Admin("tenant", "suspend", "srs.test");
-        Assert.Equal("550", Rcpt(stranger, "", address));
+        Assert.Equal("550", Rcpt(outsider, "", address));
     }
 
     [Fact]
@@ -136,11 +136,11 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Node.Admin("user", "forward", "ann@budget.test", "1@far-budget.test", "2@far-budget.test", "3@far-budget.test");
         Node.Admin("alias", "add", "list@budget.test", "4@far-budget.test", "5@far-budget.test");
         Api.ActivateScript("bob@budget.test", "require \"vacation\"; vacation \"Away\";");
-        using Dialogue stranger = Dialogue.Smtp(Node.Smtp);
+        using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
 
-        Send(stranger, Stranger, "ann@budget.test");
-        Send(stranger, Stranger, "list@budget.test");
-        Assert.All("abc", name => Send(stranger, $"{name}@back-budget.test", "bob@budget.test"));
+        Send(outsider, Stranger, "ann@budget.test");
+        Send(outsider, Stranger, "list@budget.test");
+        Assert.All("abc", name => Send(outsider, $"{name}@back-budget.test", "bob@budget.test"));
         Api.AwaitTrace("ann@budget.test", "delayed: the forwarding limit is reached");
         Api.AwaitTrace("list@budget.test", "delayed: the forwarding limit is reached");
         Until.True(() => back.Taken.Length == 2 && Api.Queue("back-budget.test").Count == 0, "one reply is dropped");
@@ -167,9 +167,9 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Node.Admin("user", "forward", "ann@kept.test", "gone@far-kept.test");
         Node.Admin("alias", "add", "out@kept.test", "gone@far-kept.test");
         Api.ActivateScript("bob@kept.test", "require \"vacation\"; vacation \"Away\";");
-        using Dialogue stranger = Dialogue.Smtp(Node.Endpoint("checking"));
+        using Dialogue outsider = Dialogue.Smtp(Node.Endpoint("checking"));
 
-        Assert.All(["ann", "bob", "out"], name => Send(stranger, "sam@forged.test", $"{name}@kept.test"));
+        Assert.All(["ann", "bob", "out"], name => Send(outsider, "sam@forged.test", $"{name}@kept.test"));
 
         Api.AwaitTrace("bob@kept.test", "no vacation reply: the sender failed SPF");
         Api.AwaitTrace("ann@kept.test", "kept in the mailbox: it could be neither delivered nor bounced");
@@ -178,7 +178,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Node.Admin("queue", "remove", (string)Assert.Single(Api.Queue("far-kept.test"))!["id"]!);
         Api.AwaitTrace("out@kept.test", "removed from the queue by an operator");
         Node.Admin("quarantine", "set", "kept.test", "--keep-for", "1d");
-        Send(stranger, "sam@forged.test", "out@kept.test");
+        Send(outsider, "sam@forged.test", "out@kept.test");
         Api.AwaitTrace("out@kept.test", "quarantined: it could be neither delivered nor bounced");
         Assert.Contains("sam@forged.test", Node.Admin("quarantine", "list", "--json"), StringComparison.Ordinal);
         Assert.Empty(forged.Taken);
@@ -193,9 +193,9 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.AddDomain("reply-other.test");
         Node.Admin("alias", "add", "help@reply-other.test", "ann@reply.test");
         Api.ActivateScript("ann@reply.test", "require \"vacation\"; vacation \"Away\";");
-        using Dialogue stranger = Dialogue.Smtp(Node.Smtp);
+        using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
 
-        Send(stranger, "sam@back-reply.test", "help@reply-other.test");
+        Send(outsider, "sam@back-reply.test", "help@reply-other.test");
 
         Assert.Contains("From: ann@reply.test\r\n", back.Single().Text, StringComparison.Ordinal);
     }

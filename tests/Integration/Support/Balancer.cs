@@ -10,7 +10,7 @@ namespace MailCluster.Integration.Support;
 internal sealed class Balancer : IDisposable
 {
     /// <summary>A read of this size must be part of a message, because commands and replies are shorter.</summary>
-    private const int MessageOctetsLeast = 1000;
+    private const int MessageOctetsMin = 1000;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly IPEndPoint[] _nodes;
@@ -79,7 +79,7 @@ internal sealed class Balancer : IDisposable
         {
             while (await from.ReceiveAsync(buffer.AsMemory()) is > 0 and int count)
             {
-                if (Interlocked.Add(ref _octetsLeft, -count) < 0 && count >= MessageOctetsLeast)
+                if (Interlocked.Add(ref _octetsLeft, -count) < 0 && count >= MessageOctetsMin)
                 {
                     _stalled ??= from;
                 }

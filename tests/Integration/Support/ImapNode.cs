@@ -9,14 +9,14 @@ namespace MailCluster.Integration.Support;
 /// <summary>One node for all tests of real IMAP clients; each test takes users of its own.</summary>
 public sealed class ImapNode : IDisposable
 {
-    private const int UsersMost = 40;
+    private const int UsersMax = 40;
 
     private readonly Workplace _workplace = new();
     private int _users;
 
     public ImapNode()
     {
-        NodeSettings settings = new(_workplace) { SeedUsers = UsersMost };
+        NodeSettings settings = new(_workplace) { SeedUsers = UsersMax };
         Configure(settings);
         Running = Node.Start(settings);
     }
@@ -46,7 +46,7 @@ public sealed class ImapNode : IDisposable
     internal int NextUser()
     {
         int user = Interlocked.Increment(ref _users);
-        Assert.True(user <= UsersMost, "There are more tests than users.");
+        Assert.True(user <= UsersMax, "There are more tests than users.");
         return user;
     }
 

@@ -54,8 +54,8 @@ internal sealed partial class RoundcubeServer : IDisposable
         _server.ErrorDataReceived += (_, line) => started.TrySetResult(line.Data ?? "");
         _server.Start();
         _server.BeginErrorReadLine();
-        string said = started.Task.GetAwaiter().GetResult();
-        Address = new Uri(HttpAddress().Match(said).Value);
+        string text = started.Task.GetAwaiter().GetResult();
+        Address = new Uri(HttpAddress().Match(text).Value);
     }
 
     public Uri Address { get; }

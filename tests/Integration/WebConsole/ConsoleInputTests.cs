@@ -18,8 +18,8 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
         await site.ApiAsync(
             HttpMethod.Put, $"users/{tenant.User}/reply", new { subject = Markup, text = "</textarea>" + Markup });
         using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
-        using ConsoleClient stranger = new(site.Url);
-        List<Answer> answers = [await stranger.TryLogInAsync(Markup, "guess")];
+        using ConsoleClient outsider = new(site.Url);
+        List<Answer> answers = [await outsider.TryLogInAsync(Markup, "guess")];
         foreach (string page in (string[])
         [
             "/tenants?q=img", "/tenant?tenant={tenant}", "/tenant/limits?tenant={tenant}", "/usage?tenant={tenant}",

@@ -131,13 +131,13 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
 
         ConsoleClient colleague = new(site.Url);
         await colleague.LogInAsync(tenant.Colleague);
-        visitors.Add(new("another user", Who.User, colleague) { IsStranger = true });
+        visitors.Add(new("another user", Who.User, colleague) { IsOutsider = true });
         ConsoleTenant other = await site.AddTenantAsync();
         foreach (Who who in (Who[])[Who.Admin, Who.HelpDesk, Who.User])
         {
             visitors.Add(new($"{who} of another tenant", who, await ConsoleClient.OfAsync(other, who))
             {
-                IsStranger = true, IsOfOtherTenant = true,
+                IsOutsider = true, IsOfOtherTenant = true,
             });
         }
 
@@ -147,12 +147,12 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
     private sealed record Visitor(string Name, Who Role, ConsoleClient Client)
     {
         /// <summary>True if the objects that the placeholders name are not this visitor's.</summary>
-        public bool IsStranger { get; init; }
+        public bool IsOutsider { get; init; }
 
         public bool IsOfOtherTenant { get; init; }
 
         public bool May(Who allowed, string request) => allowed.HasFlag(Role)
-            && !(IsStranger && request.Replace("{password}", "", StringComparison.Ordinal).Contains('{'));
+            && !(IsOutsider && request.Replace("{password}", "", StringComparison.Ordinal).Contains('{'));
 
         public bool IsRefused(Answer answer) =>
             Role == Who.Anonymous ? answer.IsSentToLogin : answer.Status is 403 or 404;

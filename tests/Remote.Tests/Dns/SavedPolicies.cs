@@ -8,14 +8,14 @@ internal sealed class SavedPolicies : IStsPolicyStore
 {
     private readonly ConcurrentDictionary<string, StoredStsPolicy> _policies = new();
 
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     public ValueTask<StoredStsPolicy?> FindAsync(string domain, CancellationToken cancellationToken) =>
-        IsAway ? throw new StoreUnavailableException("Away.") : new(_policies.GetValueOrDefault(domain));
+        IsUnavailable ? throw new StoreUnavailableException("Away.") : new(_policies.GetValueOrDefault(domain));
 
     public Task SaveAsync(StoredStsPolicy policy, int policiesMax, CancellationToken cancellationToken)
     {
-        _policies[policy.Domain] = IsAway ? throw new StoreUnavailableException("Away.") : policy;
+        _policies[policy.Domain] = IsUnavailable ? throw new StoreUnavailableException("Away.") : policy;
         return Task.CompletedTask;
     }
 }

@@ -76,7 +76,7 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     {
         _dns.Remove("_mta-sts.example.test");
         Assert.Null(await FindAsync());
-        _store.IsAway = true;
+        _store.IsUnavailable = true;
         Assert.Null(await FindAsync());
 
         _policies = Start();

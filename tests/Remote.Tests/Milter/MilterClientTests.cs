@@ -323,7 +323,7 @@ public sealed class MilterClientTests
     [InlineData("inet:8891@no host", null)]
     [InlineData("", null)]
     public void An_address_is_written_as_mail_servers_write_it(string text, string? place) =>
-        Assert.Equal(place, MilterAddress.TryParse(text, out var address) ? address.Place.ToString() : null);
+        Assert.Equal(place, MilterAddress.TryParse(text, out var address) ? address.Endpoint.ToString() : null);
 
     private static async Task<MilterVerdict> AskAsync(MilterClient client, MilterMessage message) =>
         await client.AskAsync(message, TestContext.Current.CancellationToken);

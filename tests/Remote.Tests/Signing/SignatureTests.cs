@@ -196,10 +196,10 @@ public sealed class SignatureTests
     [Fact]
     public async Task A_store_outage_is_reported_and_the_lookup_is_retried()
     {
-        var run = new SigningRun { IsAway = true };
+        var run = new SigningRun { IsUnavailable = true };
         var transfer = run.Store(Plain);
         await Assert.ThrowsAsync<StoreUnavailableException>(() => run.PrepareAsync(transfer, SigningRun.All));
-        run.IsAway = false;
+        run.IsUnavailable = false;
         Assert.Equal(Both, Verifier.Check(await run.SendAsync(transfer, SigningRun.All), run.Keys));
     }
 }

@@ -53,7 +53,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
 
     public int KeyReads { get; private set; }
 
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     public ValueTask ReadStagedAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
@@ -103,7 +103,7 @@ internal sealed class SigningRun : IBodyStore, ISigningKeyStore
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
     {
         BodyReads++;
-        if (IsAway)
+        if (IsUnavailable)
         {
             throw new StoreUnavailableException("Away.");
         }

@@ -125,15 +125,15 @@ public sealed class ClientTransactionTests
     [InlineData(false, "MAIL FROM:<a@example.com>|", "ORCPT=utf-8;j\\x{FC}rgen@example.test|")]
     public void An_original_recipient_with_UTF_8_has_the_form_of_RFC_6533(bool isSmtpUtf8, string mail, string end)
     {
-        var said = new Play(
+        var text = new Play(
             Envelope with
             {
                 IsSmtpUtf8 = isSmtpUtf8,
                 Recipients = [new("b@example.test", NotifyOn.None, "utf-8;jürgen@example.test")],
             },
             Pipelining | HostExtensions.Dsn | HostExtensions.SmtpUtf8).Said();
-        Assert.StartsWith(mail, said, StringComparison.Ordinal);
-        Assert.Contains(end, said, StringComparison.Ordinal);
+        Assert.StartsWith(mail, text, StringComparison.Ordinal);
+        Assert.Contains(end, text, StringComparison.Ordinal);
     }
 
     [Fact]

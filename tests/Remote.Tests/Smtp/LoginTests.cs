@@ -48,12 +48,12 @@ public sealed class LoginTests : IDisposable
     [InlineData("AUTH_PLAIN", "334 \r\n|235 in\r\n", "AUTH PLAIN " + Plain + "|" + Plain)]
     [InlineData("AUTH_LOGIN", "334 VXNlcm5hbWU6\r\n|334 UGFzc3dvcmQ6\r\n|235 in\r\n",
         "AUTH LOGIN|YWxpY2U=|c2VjcmV0")]
-    public async Task The_best_mechanism_that_both_know_is_used(string offer, string replies, string said)
+    public async Task The_best_mechanism_that_both_know_is_used(string offer, string replies, string text)
     {
         await using var host = Host(offer, replies);
         await using var outside = new Outside().To(host.Port, login: Alice, isTlsFromStart: true);
         Assert.Equal([(RecipientFate.Taken, 250, "2.0.0")], (await outside.SendAsync()).Fates());
-        Assert.Equal(said, string.Join('|', host.Lines.Skip(1).Take(replies.Split('|').Length)));
+        Assert.Equal(text, string.Join('|', host.Lines.Skip(1).Take(replies.Split('|').Length)));
     }
 
     [Theory]
@@ -62,12 +62,12 @@ public sealed class LoginTests : IDisposable
     [InlineData("AUTH_LOGIN", "334 login supported\r\n|334 UGFzc3dvcmQ6\r\n|235 in\r\n",
         "AUTH LOGIN|YWxpY2U=|c2VjcmV0")]
     public async Task A_host_that_replies_supported_to_AUTH_still_gets_the_response(
-        string offer, string replies, string said)
+        string offer, string replies, string text)
     {
         await using var host = Host(offer, replies);
         await using var outside = new Outside().To(host.Port, login: Alice, isTlsFromStart: true);
         Assert.Equal([(RecipientFate.Taken, 250, "2.0.0")], (await outside.SendAsync()).Fates());
-        Assert.Equal(said, string.Join('|', host.Lines.Skip(1).Take(replies.Split('|').Length)));
+        Assert.Equal(text, string.Join('|', host.Lines.Skip(1).Take(replies.Split('|').Length)));
     }
 
     [Fact]

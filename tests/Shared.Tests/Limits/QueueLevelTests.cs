@@ -23,8 +23,8 @@ public sealed class QueueLevelTests
     [InlineData("0:51 100:51 110:50", false)] // on time again
     [InlineData("0:51 100:51 110:50 1109:51", true)] // recently overloaded, so no new interval is needed
     [InlineData("0:51 100:51 110:50 1110:51", false)]
-    public void Overload_requires_all_samples_to_be_late_for_an_interval(string samples, bool stands) =>
-        Assert.Equal(stands, Play(samples, out var last).StandsUntil > last);
+    public void Overload_requires_all_samples_to_be_late_for_an_interval(string samples, bool isOverloaded) =>
+        Assert.Equal(isOverloaded, Play(samples, out var last).StandsUntil > last);
 
     [Fact]
     public void Without_samples_overload_expires_after_the_memory_period()
@@ -71,13 +71,13 @@ public sealed class QueueLevelTests
                 stoodAt = stood ? now : stoodAt;
                 queue = queue.Next(delay, now, limits);
                 lateSince = delay <= limits.Target ? null : lateSince ?? now;
-                var stands = now < queue.StandsUntil;
+                var isOverloaded = now < queue.StandsUntil;
                 var why = $"MAILCLUSTER_SEED={seed}: run {run}, step {step}";
-                Assert.True(!stands || delay > limits.Target, why);
+                Assert.True(!isOverloaded || delay > limits.Target, why);
                 Assert.True(queue.StandsUntil == 0 || queue.StandsUntil == now + limits.Memory, why);
                 Assert.True(
-                    !stands || stood || now - stoodAt < limits.Memory || now - lateSince >= limits.Interval, why);
-                Assert.True(!stood || delay <= limits.Target || stands, why);
+                    !isOverloaded || stood || now - stoodAt < limits.Memory || now - lateSince >= limits.Interval, why);
+                Assert.True(!stood || delay <= limits.Target || isOverloaded, why);
             }
         }
     }

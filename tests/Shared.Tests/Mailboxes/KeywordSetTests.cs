@@ -31,10 +31,10 @@ public sealed class KeywordSetTests
     [Fact]
     public void The_names_of_the_keywords_in_use_are_limited_in_their_total_length()
     {
-        var book = new FolderBook(
+        var folders = new FolderBook(
             [], [.. Enumerable.Range(0, 327).Select(index => $"{index}".PadLeft(100, 'k'))], new FolderId(2), default);
 
-        Assert.True(book.TryUse(default, newKeywords: 1, newCharacters: 68));
-        Assert.False(book.TryUse(default, newKeywords: 1, newCharacters: 69));
+        Assert.True(folders.TryUse(default, newKeywords: 1, newCharacters: 68));
+        Assert.False(folders.TryUse(default, newKeywords: 1, newCharacters: 69));
     }
 }

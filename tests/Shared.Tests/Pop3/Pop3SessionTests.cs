@@ -241,13 +241,14 @@ public sealed class Pop3SessionTests
             new MessageEntry(new MessageNumber(x * 100L), new BodyId(x), (uint)x * 10, (uint)x * 11))];
 
     internal static Pop3Session LoggedIn(
-        ImmutableArray<MessageEntry> messages, ForeignUniqueIds? foreign = null)
+        ImmutableArray<MessageEntry> messages, ForeignUniqueIds? importedIds = null)
     {
         var session = New(new Pop3SessionOptions { LoginType = LoginType.PlainTextLogin });
         Say(session, "USER alice");
         Say(session, "PASS secret");
         Answer(session, new Pop3Answer.Sasl(new SaslAnswer.PasswordAccepted(Identity)));
-        Answer(session, new Pop3Answer.MaildropOpened(new MaildropSnapshot(new MailboxId(7), 1, messages, foreign)));
+        Answer(
+            session, new Pop3Answer.MaildropOpened(new MaildropSnapshot(new MailboxId(7), 1, messages, importedIds)));
         Assert.Equal(Pop3States.Transaction, session.State);
         return session;
     }

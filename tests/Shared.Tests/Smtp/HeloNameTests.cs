@@ -20,10 +20,10 @@ public sealed class HeloNameTests
     [InlineData("[a) by b]", "[a__by_b]")]
     [InlineData("[192.0.2.1", "_192.0.2.1")]
     [InlineData("[]", "__")]
-    public void Any_name_is_accepted_and_printed_in_safe_characters(string said, string printed)
+    public void Any_name_is_accepted_and_printed_in_safe_characters(string text, string printed)
     {
-        Assert.True(HeloName.IsTaken(Encoding.UTF8.GetBytes(said)));
-        Assert.Equal(printed, HeloName.Printed(Encoding.UTF8.GetBytes(said)));
+        Assert.True(HeloName.IsTaken(Encoding.UTF8.GetBytes(text)));
+        Assert.Equal(printed, HeloName.Printed(Encoding.UTF8.GetBytes(text)));
     }
 
     [Theory]
@@ -52,8 +52,8 @@ public sealed class HeloNameTests
     [InlineData("a\0")]
     [InlineData("a\tb")]
     [InlineData("a\u007F")]
-    public void Empty_names_and_control_characters_are_refused(string said) =>
-        Assert.False(HeloName.IsTaken(Encoding.UTF8.GetBytes(said)));
+    public void Empty_names_and_control_characters_are_refused(string text) =>
+        Assert.False(HeloName.IsTaken(Encoding.UTF8.GetBytes(text)));
 
     [Fact]
     public void Longest_name_is_that_of_a_domain()

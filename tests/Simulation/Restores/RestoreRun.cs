@@ -81,7 +81,7 @@ internal sealed class RestoreRun : TimeProvider, IDisposable
     /// <summary>Any node may write to any mailbox, as it may after a shard has moved.</summary>
     private void Deliver()
     {
-        if (HasFinding || _chance.Of(_running) is not { Health.IsSetBack: false } node)
+        if (HasFinding || _chance.Of(_running) is not { Health.IsRolledBack: false } node)
         {
             Require(_hasLostCommits, "a node stopped without a loss");
             return;

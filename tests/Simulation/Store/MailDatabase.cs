@@ -48,7 +48,7 @@ internal sealed class MailDatabase : INodeLocks
     /// <summary>The maximum factor by which a commit is slowed down. At least 1.</summary>
     public int Slowness { get; set; } = 1;
 
-    public bool IsAway { get; private set; }
+    public bool IsUnavailable { get; private set; }
 
     /// <summary>The number of transactions per outcome on the server.</summary>
     public SortedDictionary<TransactionEnd, int> Ends { get; } = [];
@@ -63,8 +63,8 @@ internal sealed class MailDatabase : INodeLocks
     /// </summary>
     public void GoAway()
     {
-        IsAway = true;
-        _tables.IsAway = true;
+        IsUnavailable = true;
+        _tables.IsUnavailable = true;
         foreach (var transaction in _open.ToArray())
         {
             if (transaction.IsCommitting && _chance.OneIn(2))
@@ -83,8 +83,8 @@ internal sealed class MailDatabase : INodeLocks
 
     public void ComeBack()
     {
-        IsAway = false;
-        _tables.IsAway = false;
+        IsUnavailable = false;
+        _tables.IsUnavailable = false;
     }
 
     /// <summary>

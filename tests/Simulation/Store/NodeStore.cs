@@ -37,7 +37,7 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
     /// <summary>Always 0, because only a metric uses it.</summary>
     public long Count => 0;
 
-    private bool IsReachable => !IsCutOff && !_database.IsAway;
+    private bool IsReachable => !IsCutOff && !_database.IsUnavailable;
 
     /// <summary>Resets every connection.</summary>
     public void Disconnect()
@@ -100,11 +100,11 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         ReadAsync(() => _database.Rows.Outbound.ListLate(domain, acceptedBefore, without, limit));
 
     public ValueTask<DomainTrouble?> FindTroubleAsync(string domain, CancellationToken cancellationToken) =>
-        ReadAsync(() => _database.Rows.Outbound.Troubles.GetValueOrDefault(domain));
+        ReadAsync(() => _database.Rows.Outbound.Failures.GetValueOrDefault(domain));
 
     public ValueTask<ImmutableArray<DomainTrouble>> ListTroublesAsync(
         string? after, int limit, CancellationToken cancellationToken) =>
-        ReadAsync(() => _database.Rows.Outbound.ListTroubles(after, limit));
+        ReadAsync(() => _database.Rows.Outbound.ListDomainFailures(after, limit));
 
     public ValueTask<(long Hour, long Day)> CountSentAsync(
         AccountId user, DateTimeOffset now, CancellationToken cancellationToken) =>

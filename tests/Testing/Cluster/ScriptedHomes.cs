@@ -8,7 +8,7 @@ namespace MailCluster.Testing.Cluster;
 /// <summary>A node's view of shard ownership, scripted by the test.</summary>
 public sealed class ScriptedHomes(NodePeer self) : IShardHomes
 {
-    private readonly Dictionary<ShardId, ShardHome> _homes = [];
+    private readonly Dictionary<ShardId, ShardHome> _owners = [];
 
     public event Action? Changed;
 
@@ -29,13 +29,13 @@ public sealed class ScriptedHomes(NodePeer self) : IShardHomes
 
     public ShardHome Find(ShardId shard)
     {
-        var home = _homes.GetValueOrDefault(shard, Preset);
-        return HasLease || home.Kind != HomeKind.Here ? home : home with { Kind = HomeKind.Unknown };
+        var owner = _owners.GetValueOrDefault(shard, Preset);
+        return HasLease || owner.Kind != HomeKind.Here ? owner : owner with { Kind = HomeKind.Unknown };
     }
 
-    public void Set(ShardId shard, ShardHome home)
+    public void Set(ShardId shard, ShardHome owner)
     {
-        _homes[shard] = home;
+        _owners[shard] = owner;
         Changed?.Invoke();
     }
 

@@ -52,7 +52,7 @@ public sealed class SimulatedClusterDatabase
     public TimeSpan? NotifyDelay { get; set; } = TimeSpan.FromMilliseconds(1);
 
     /// <summary>Makes the database unreachable. Calls fail at once or after <see cref="Timeout"/>.</summary>
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     /// <summary>Null if the database has no mail tables.</summary>
     public INodeLocks? Locks { get; set; }

@@ -84,7 +84,7 @@ public sealed class SimulatedClusterStore : IClusterStore
 
     internal void Notify()
     {
-        if (!_database.IsAway && !IsCutOff)
+        if (!_database.IsUnavailable && !IsCutOff)
         {
             Deliver(() => Changed?.Invoke());
         }
@@ -108,7 +108,7 @@ public sealed class SimulatedClusterStore : IClusterStore
         var back = _database.DrawWay();
         scheduler.PostAfter(_database.DrawWay() + late, () =>
         {
-            if (_database.IsAway || IsCutOff)
+            if (_database.IsUnavailable || IsCutOff)
             {
                 Fail(call, _database.DrawRefusal());
                 return;
@@ -131,7 +131,7 @@ public sealed class SimulatedClusterStore : IClusterStore
         async Task ChangeLockedAsync(INodeLocks locks, NodeId node)
         {
             var session = new object();
-            if (!await locks.TryLockAsync(node, session) || _database.IsAway)
+            if (!await locks.TryLockAsync(node, session) || _database.IsUnavailable)
             {
                 locks.Unlock(node, session);
                 Fail(call, back);
@@ -152,7 +152,7 @@ public sealed class SimulatedClusterStore : IClusterStore
 
             scheduler.PostAfter(back, () =>
             {
-                if (!_database.IsAway && !IsCutOff)
+                if (!_database.IsUnavailable && !IsCutOff)
                 {
                     Deliver(() => call.TrySetResult(answer));
                 }

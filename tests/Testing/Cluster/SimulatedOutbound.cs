@@ -13,7 +13,7 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
 {
     private readonly Dictionary<(AccountId User, long Hour), long> _sent = [];
 
-    public SortedDictionary<string, DomainTrouble> Troubles { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, DomainTrouble> Failures { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Returns why the operation cannot be written after the earlier ones, or null if it can.</summary>
     public string? Fault(StoreOperation.CountSent count, IEnumerable<StoreOperation> before)
@@ -34,10 +34,10 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
         switch (operation)
         {
             case StoreOperation.NoteTrouble noted:
-                Troubles[noted.Trouble.Domain] = noted.Trouble;
+                Failures[noted.Trouble.Domain] = noted.Trouble;
                 break;
             case StoreOperation.ClearTrouble cleared:
-                Troubles.Remove(cleared.Domain);
+                Failures.Remove(cleared.Domain);
                 break;
             case StoreOperation.CountSent count:
                 var key = (count.User, Hour(count.Now));
@@ -79,8 +79,8 @@ public sealed class SimulatedOutbound(Func<IEnumerable<SpoolRow>> rows)
             .OrderByDescending(row => row.Remote!.HasFailed).ThenBy(row => row.NextAttempt).Take(limit),
     ];
 
-    public ImmutableArray<DomainTrouble> ListTroubles(string? after, int limit) =>
-        [.. Troubles.Values.Where(trouble => string.CompareOrdinal(trouble.Domain, after) > 0).Take(limit)];
+    public ImmutableArray<DomainTrouble> ListDomainFailures(string? after, int limit) =>
+        [.. Failures.Values.Where(failure => string.CompareOrdinal(failure.Domain, after) > 0).Take(limit)];
 
     public ImmutableArray<SpoolRow> ListMarked(SpoolMarks marks, string? user, SpoolId after, int limit) =>
     [

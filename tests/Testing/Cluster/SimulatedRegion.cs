@@ -9,9 +9,9 @@ namespace MailCluster.Testing.Cluster;
 /// the rows of the shard groups assigned to it, like the lease and the entity of an Akka shard.
 /// </summary>
 internal sealed class SimulatedRegion(
-    SimulatedSharding sharding, MemberDependencies parts, NodeLease lease, ShardOwners homes) : IClusterSystem
+    SimulatedSharding sharding, MemberDependencies dependencies, NodeLease lease, ShardOwners owners) : IClusterSystem
 {
-    private readonly ShardClaims _claims = new(parts, lease, homes);
+    private readonly ShardClaims _claims = new(dependencies, lease, owners);
     private readonly TaskCompletionSource _ended = new();
     private readonly SortedDictionary<int, LeaseRequest> _wishes = [];
 
@@ -23,7 +23,7 @@ internal sealed class SimulatedRegion(
     {
         while (!sharding.HasMembers && !await TryFoundAsync())
         {
-            await Task.Delay(parts.Options.RetryAfter, parts.Time, cancellationToken);
+            await Task.Delay(dependencies.Options.RetryAfter, dependencies.Time, cancellationToken);
         }
 
         if (!_ended.Task.IsCompleted)
@@ -45,7 +45,7 @@ internal sealed class SimulatedRegion(
         if (isPlanned && sharding.LeaveTime > TimeSpan.Zero)
         {
             sharding.BeginLeave(this);
-            await Task.Delay(sharding.LeaveTime, parts.Time);
+            await Task.Delay(sharding.LeaveTime, dependencies.Time);
         }
 
         sharding.Remove(this);
@@ -78,7 +78,7 @@ internal sealed class SimulatedRegion(
 
     /// <summary>Runs the action in the node's process, which may be paused or dead by then.</summary>
     private void Post(Action action, TimeSpan delay = default) =>
-        parts.Time.CreateTimer(_ => action(), null, sharding.DrawWay() + delay, Timeout.InfiniteTimeSpan);
+        dependencies.Time.CreateTimer(_ => action(), null, sharding.DrawWay() + delay, Timeout.InfiniteTimeSpan);
 
     private async Task TakeAsync(ShardGroup group)
     {
@@ -87,19 +87,19 @@ internal sealed class SimulatedRegion(
             return;
         }
 
-        var wish = _wishes[group.Number] = new LeaseRequest();
-        if (await _claims.TakeAsync(group, _ => BeginAnew(group), () => !wish.IsOver)
+        var request = _wishes[group.Number] = new LeaseRequest();
+        if (await _claims.TakeAsync(group, _ => BeginAnew(group), () => !request.IsOver)
             && _claims.Find(group) is { } tenure)
         {
-            homes.Open(tenure);
+            owners.Open(tenure);
         }
     }
 
     private async Task GiveBackAsync(ShardGroup group, Action then)
     {
-        if (_wishes.Remove(group.Number, out var wish))
+        if (_wishes.Remove(group.Number, out var request))
         {
-            wish.IsOver = true;
+            request.IsOver = true;
             if (_claims.Find(group) is { } tenure)
             {
                 await _claims.EndAsync(tenure);
@@ -116,12 +116,12 @@ internal sealed class SimulatedRegion(
     {
         try
         {
-            using var patience = parts.Patience();
-            return await parts.Store.FoundAsync(Self, patience.Token);
+            using var timeout = dependencies.Timeout();
+            return await dependencies.Store.FoundAsync(Self, timeout.Token);
         }
         catch (Exception failure)
         {
-            ClusterLog.JoinFailed(parts.Log, failure.Message);
+            ClusterLog.JoinFailed(dependencies.Log, failure.Message);
             return false;
         }
     }

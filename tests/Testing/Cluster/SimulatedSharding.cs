@@ -49,8 +49,8 @@ internal sealed class SimulatedSharding : IDisposable
 
     private TimeSpan Now => _database.Scheduler.Time.Now;
 
-    public IClusterSystem Start(MemberDependencies parts, NodeLease lease, ShardOwners homes) =>
-        new SimulatedRegion(this, parts, lease, homes);
+    public IClusterSystem Start(MemberDependencies dependencies, NodeLease lease, ShardOwners owners) =>
+        new SimulatedRegion(this, dependencies, lease, owners);
 
     public void Dispose() => _turns.Dispose();
 
@@ -93,7 +93,7 @@ internal sealed class SimulatedSharding : IDisposable
         Place[] free = [.. _places.Where(place => place is { At: null, IsMoving: false } && place.NotBefore <= Now)];
         foreach (var place in free)
         {
-            if (Least() is { } least)
+            if (Min() is { } least)
             {
                 place.At = least;
                 least.Start(place.Group);
@@ -170,7 +170,7 @@ internal sealed class SimulatedSharding : IDisposable
             Move(place);
         }
 
-        if (leaving.Length == 0 && Least() is { } least
+        if (leaving.Length == 0 && Min() is { } least
             && _places.Where(static place => place.At is not null).GroupBy(static place => place.At)
                 .MaxBy(static group => group.Count()) is { } most
             && most.Count() > _places.Count(place => place.At == least) + 1)
@@ -182,7 +182,7 @@ internal sealed class SimulatedSharding : IDisposable
     /// <summary>Moves a group. The next owner is notified after the current owner has released it.</summary>
     private void Move(Place place)
     {
-        if (Least() is null || place.At is not { } from)
+        if (Min() is null || place.At is not { } from)
         {
             return;
         }
@@ -224,7 +224,7 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    private SimulatedRegion? Least() => _members.Where(static member => !member.IsDraining)
+    private SimulatedRegion? Min() => _members.Where(static member => !member.IsDraining)
         .MinBy(member => _places.Count(place => place.At == member));
 
     private TimeSpan DrawHandOff() => HandOffTime > TimeSpan.Zero ? Draw(HandOffTime) : TimeSpan.Zero;

@@ -142,14 +142,14 @@ public sealed class SimulatedSpool : ISpoolStore, IOutboundStore
     public async ValueTask<DomainTrouble?> FindTroubleAsync(string domain, CancellationToken cancellationToken)
     {
         await ReadAsync();
-        return Outbound.Troubles.GetValueOrDefault(domain);
+        return Outbound.Failures.GetValueOrDefault(domain);
     }
 
     public async ValueTask<ImmutableArray<DomainTrouble>> ListTroublesAsync(
         string? after, int limit, CancellationToken cancellationToken)
     {
         await ReadAsync();
-        return Outbound.ListTroubles(after, limit);
+        return Outbound.ListDomainFailures(after, limit);
     }
 
     public async ValueTask<(long Hour, long Day)> CountSentAsync(

@@ -23,19 +23,19 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     private const int FrameOctetsMax = 250_000;
 
     private readonly SimulatedNetwork _network;
-    private readonly IShardHomes _homes;
+    private readonly IShardHomes _owners;
     private readonly WireFrames _frames;
     private readonly List<EntityEnvelope> _buffer = [];
 
     public SimulatedTransport(
-        SimulatedNetwork network, NodePeer self, IShardHomes homes, ActorSystem system, IMeterFactory meters,
+        SimulatedNetwork network, NodePeer self, IShardHomes owners, ActorSystem system, IMeterFactory meters,
         ILoggerFactory log, RelayOptions? options = null)
     {
-        (_network, _homes) = (network, homes);
+        (_network, _owners) = (network, owners);
         Links = network.Start(self);
         Links.Listen(this);
-        homes.Changed += EmptyBuffer;
-        Relay = new EntityRelay(system, homes, this, options ?? new RelayOptions(), new AskMetrics(meters), log);
+        owners.Changed += EmptyBuffer;
+        Relay = new EntityRelay(system, owners, this, options ?? new RelayOptions(), new AskMetrics(meters), log);
         Materializer = system.Materializer();
         Entities = new ShardActors(system) { Relay = Relay };
         _frames = new WireFrames(Relay, "simulated", this);
@@ -59,7 +59,7 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
 
     public bool ReachesAllMembers => true;
 
-    private bool IsDraining => _homes.Nodes.Any(node => node.Peer == _homes.Self && node.State == NodeState.Draining);
+    private bool IsDraining => _owners.Nodes.Any(node => node.Peer == _owners.Self && node.State == NodeState.Draining);
 
     public bool IsUp(NodePeer peer) => Links.IsUp(peer);
 
@@ -152,13 +152,13 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
 
     private void Route(EntityEnvelope envelope)
     {
-        switch (_homes.Find(envelope.To.Shard))
+        switch (_owners.Find(envelope.To.Shard))
         {
             case { Kind: HomeKind.Here }:
                 Deliver(envelope);
                 break;
-            case { Kind: HomeKind.There } home:
-                Send(home.Peer, envelope);
+            case { Kind: HomeKind.There } owner:
+                Send(owner.Peer, envelope);
                 break;
             case var _ when _network.DrawHandOffLoss():
                 _network.Lost++;
@@ -172,7 +172,7 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     /// <summary>A draining node's region forwards what arrives late, if the node stays for long enough.</summary>
     private void Arrive(EntityEnvelope envelope)
     {
-        if (_homes.Find(envelope.To.Shard).Kind == HomeKind.Moving && IsDraining)
+        if (_owners.Find(envelope.To.Shard).Kind == HomeKind.Moving && IsDraining)
         {
             Route(envelope);
         }

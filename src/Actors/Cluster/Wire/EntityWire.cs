@@ -48,7 +48,7 @@ internal static class EntityWire
     public static object Read(Body body, ISourceRefSerializer streams) => body.KindCase switch
     {
         Kind.NotHere => new Status.Failure(new AskFailedException(AskFailure.NotHere)),
-        Kind.Failure => new Status.Failure(new AskFailedException(WhyOf(body.Failure))),
+        Kind.Failure => new Status.Failure(new AskFailedException(ReasonOf(body.Failure))),
         Kind.DeliverMessage => body.DeliverMessage,
         Kind.MessageDelivered => body.MessageDelivered,
         Kind.ImportMessage => body.ImportMessage,
@@ -108,7 +108,7 @@ internal static class EntityWire
         },
     };
 
-    public static AskFailure WhyOf(Failure failure) => failure.Reason switch
+    public static AskFailure ReasonOf(Failure failure) => failure.Reason switch
     {
         Failure.Types.Reason.Full => AskFailure.MailboxFull,
         Failure.Types.Reason.Interrupted => AskFailure.Interrupted,

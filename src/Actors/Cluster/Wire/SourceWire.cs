@@ -78,7 +78,7 @@ internal static class SourceWire
     };
 
     private static LogonAttempt Write(SourceKey? from, bool isSuccess) =>
-        new() { Source = from is { } source ? HomeKey.Of(source).ToWire() : null, IsSuccess = isSuccess };
+        new() { Source = from is { } source ? LimitKey.Of(source).ToWire() : null, IsSuccess = isSuccess };
 
-    private static SourceKey? Read(LogonAttempt attempt) => HomeKey.Of(attempt.Source)?.ToSource();
+    private static SourceKey? Read(LogonAttempt attempt) => LimitKey.Of(attempt.Source)?.ToSource();
 }

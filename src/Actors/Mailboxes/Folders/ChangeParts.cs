@@ -10,10 +10,10 @@ internal sealed class ChangeParts
     /// <summary>
     /// The maximum number of incomplete changes. Senders give up silently, so the oldest is dropped to make room.
     /// </summary>
-    private const int Most = 256;
+    private const int PendingMax = 256;
 
     /// <summary>The maximum size of one change. A COPY takes about 35 bytes per message, plus its keywords.</summary>
-    private const int OctetsMost = 128 * 1024 * 1024;
+    private const int OctetsMax = 128 * 1024 * 1024;
 
     /// <summary>The maximum size of all changes together. Beyond it, the oldest ones are dropped.</summary>
     private const int TotalOctetsMax = 256 * 1024 * 1024;
@@ -38,7 +38,7 @@ internal sealed class ChangeParts
             var key = (peer, part.Transfer);
             if (part.Before == 0)
             {
-                if (_changes.Count == Most)
+                if (_changes.Count == PendingMax)
                 {
                     _changes.RemoveAt(0);
                 }
@@ -47,7 +47,7 @@ internal sealed class ChangeParts
             }
 
             if (!_changes.TryGetValue(key, out var octets) || octets.WrittenCount != part.Before
-                || part.Before + part.Change.Length > OctetsMost)
+                || part.Before + part.Change.Length > OctetsMax)
             {
                 _changes.Remove(key);
                 return false;

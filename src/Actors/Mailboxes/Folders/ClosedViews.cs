@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Mailboxes.Folders;
 /// instead of all messages. When the views hold too many messages, the earliest closed are evicted. The caller must do
 /// the locking.
 /// </summary>
-internal sealed class ClosedViews(int messagesMost)
+internal sealed class ClosedViews(int messagesMax)
 {
     /// <summary>The fixed memory cost of a view, expressed as a number of messages.</summary>
     private const int Overhead = 8;
@@ -24,7 +24,7 @@ internal sealed class ClosedViews(int messagesMost)
         _ = Take(mailbox, folder);
         _byFolder.Add((mailbox, folder), _byAge.AddLast(((mailbox, folder), view)));
         _messages += view.Count + Overhead;
-        while (_messages > messagesMost)
+        while (_messages > messagesMax)
         {
             var ((first, of), _) = _byAge.First!.Value;
             _ = Take(first, of);

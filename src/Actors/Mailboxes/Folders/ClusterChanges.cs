@@ -29,7 +29,7 @@ internal static class ClusterChanges
 
     public static ValueTask<MailboxProtocol.Changed> SendAsync(
         MailboxWrites writes, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline) => writes.RunAsync(
-            write => SendAsync(writes.Relay, mailbox, change, deadline, write), IsTaken,
+            write => SendAsync(writes.Relay, mailbox, change, deadline, write), IsAccepted,
             static receipt => new(ChangeWire.Read(MailboxChangeEnded.Parser.ParseFrom(receipt))));
 
     private static ValueTask<MailboxProtocol.Changed> SendAsync(
@@ -54,7 +54,7 @@ internal static class ClusterChanges
         return relay.AskAsync<MailboxProtocol.Changed>(EntityAddress.Of(mailbox), copy, deadline, isRepeatable, write);
     }
 
-    private static bool IsTaken(MailboxProtocol.Changed reply) => reply.Value.Outcome == ChangeOutcome.Done;
+    private static bool IsAccepted(MailboxProtocol.Changed reply) => reply.Value.Outcome == ChangeOutcome.Done;
 
     private static async ValueTask<MailboxProtocol.Changed> SendPartsAsync(
         EntityRelay relay, MailboxId mailbox, ReadOnlyMemory<byte> octets, TimeSpan deadline, bool isRepeatable,
@@ -64,7 +64,7 @@ internal static class ClusterChanges
         for (var attempt = 1; attempt <= TransfersMax; attempt++)
         {
             var (transfer, reply) = (relay.Pending.NextNumber(), PartTaken);
-            for (var before = 0; before < octets.Length && IsTaken(reply); before += PartOctets)
+            for (var before = 0; before < octets.Length && IsAccepted(reply); before += PartOctets)
             {
                 var length = Math.Min(PartOctets, octets.Length - before);
                 var part = new ChangeMailbox

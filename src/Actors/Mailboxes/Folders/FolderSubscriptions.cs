@@ -30,7 +30,7 @@ internal sealed class FolderSubscriptions : IDisposable
         _retries = relay.Time.CreateTimer(_ => Retry(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         relay.Handle<MailboxHasChanged>((sent, changed) => OnChanged(sent.From, changed));
         relay.Handle<WatchEnded>((_, ended) => OnEnded(ended));
-        relay.Homes.Changed += () => Check(isRenewal: false);
+        relay.Owners.Changed += () => Check(isRenewal: false);
         relay.LinkUp += _ => Check(isRenewal: false);
         relay.LinkDown += OnLinkDown;
     }
@@ -39,7 +39,7 @@ internal sealed class FolderSubscriptions : IDisposable
     {
         lock (_gate)
         {
-            _subscriptions.TryAdd(mailbox, new Subscription { Epoch = HomeOf(mailbox).Epoch });
+            _subscriptions.TryAdd(mailbox, new Subscription { Epoch = OwnerOf(mailbox).Epoch });
         }
     }
 
@@ -52,10 +52,10 @@ internal sealed class FolderSubscriptions : IDisposable
     }
 
     /// <summary>Returns whether this node currently receives the mailbox's change notifications.</summary>
-    public bool HearsOf(MailboxId mailbox) =>
-        HomeOf(mailbox).Kind == HomeKind.Here
-        || (Find(mailbox) is { HeardAt: not Subscription.Never and var heard }
-            && _relay.Time.GetElapsedTime(heard) < MailboxSubscribers.Lifetime / 2);
+    public bool IsNotifiedOf(MailboxId mailbox) =>
+        OwnerOf(mailbox).Kind == HomeKind.Here
+        || (Find(mailbox) is { NotifiedAt: not Subscription.Never and var notifiedAt }
+            && _relay.Time.GetElapsedTime(notifiedAt) < MailboxSubscribers.Lifetime / 2);
 
     /// <summary>Sends the request, and repeats it until the entity confirms it.</summary>
     public void Subscribe(MailboxId mailbox)
@@ -65,7 +65,7 @@ internal sealed class FolderSubscriptions : IDisposable
             return;
         }
 
-        subscription.IsUnconfirmed = HomeOf(mailbox).Kind != HomeKind.Here;
+        subscription.IsUnconfirmed = OwnerOf(mailbox).Kind != HomeKind.Here;
         if (subscription.IsUnconfirmed)
         {
             _relay.Tell(EntityAddress.Of(mailbox), new WatchMailbox { Mailbox = mailbox.Value });
@@ -82,7 +82,7 @@ internal sealed class FolderSubscriptions : IDisposable
         _retries.Dispose();
     }
 
-    private ShardHome HomeOf(MailboxId mailbox) => _relay.Homes.Find(ShardId.Of(mailbox));
+    private ShardHome OwnerOf(MailboxId mailbox) => _relay.Owners.Find(ShardId.Of(mailbox));
 
     private Subscription? Find(MailboxId mailbox)
     {
@@ -113,10 +113,10 @@ internal sealed class FolderSubscriptions : IDisposable
     {
         foreach (var (mailbox, subscription) in All())
         {
-            var home = HomeOf(mailbox);
-            var isInDoubt = home.Epoch != subscription.Epoch || !HearsOf(mailbox);
-            subscription.Epoch = home.Epoch;
-            if (isRenewal || (isInDoubt && home.Kind == HomeKind.There))
+            var owner = OwnerOf(mailbox);
+            var isInDoubt = owner.Epoch != subscription.Epoch || !IsNotifiedOf(mailbox);
+            subscription.Epoch = owner.Epoch;
+            if (isRenewal || (isInDoubt && owner.Kind == HomeKind.There))
             {
                 Subscribe(mailbox);
             }
@@ -134,7 +134,7 @@ internal sealed class FolderSubscriptions : IDisposable
     {
         foreach (var (_, subscription) in All().Where(one => one.Value.Owner == peer))
         {
-            subscription.HeardAt = Subscription.Never;
+            subscription.NotifiedAt = Subscription.Never;
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class FolderSubscriptions : IDisposable
         var mailbox = new MailboxId(ended.Mailbox);
         if (Find(mailbox) is { } subscription)
         {
-            (subscription.HeardAt, subscription.IsUnconfirmed) = (Subscription.Never, false);
+            (subscription.NotifiedAt, subscription.IsUnconfirmed) = (Subscription.Never, false);
             if (!ended.IsFull)
             {
                 Subscribe(mailbox);
@@ -159,16 +159,16 @@ internal sealed class FolderSubscriptions : IDisposable
             return;
         }
 
-        var wasHeard = HearsOf(mailbox) && changed.Modseq != MailboxSubscribers.NewSubscription.Value;
-        (subscription.Owner, subscription.HeardAt) = (owner, _relay.Time.GetTimestamp());
+        var wasHeard = IsNotifiedOf(mailbox) && changed.Modseq != MailboxSubscribers.NewSubscription.Value;
+        (subscription.Owner, subscription.NotifiedAt) = (owner, _relay.Time.GetTimestamp());
 
         // A late notification from the previous owner does not confirm the subscription at the new one.
-        subscription.IsUnconfirmed &= HomeOf(mailbox).Peer != owner;
+        subscription.IsUnconfirmed &= OwnerOf(mailbox).Peer != owner;
         foreach (var folder in _foldersOf(mailbox))
         {
             if (changed.Modseq > 0)
             {
-                folder.Told(new ModSeq(changed.Modseq));
+                folder.Listener(new ModSeq(changed.Modseq));
             }
 
             if (!wasHeard)
@@ -188,8 +188,7 @@ internal sealed class FolderSubscriptions : IDisposable
         /// <summary>The node that sent the last notification.</summary>
         public NodePeer Owner { get; set; }
 
-        /// <summary>The timestamp of the last notification.</summary>
-        public long HeardAt { get; set; } = Never;
+        public long NotifiedAt { get; set; } = Never;
 
         public bool IsUnconfirmed { get; set; }
     }

@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Mailboxes.Folders;
 /// Remembers the ids of folders by name, for the mailboxes that this node owns. Their actors report each rename and
 /// deletion before it is acknowledged. What was read under another epoch of the shard is not used.
 /// </summary>
-internal sealed class KnownFolders(IShardHomes homes)
+internal sealed class KnownFolders(IShardHomes owners)
 {
     /// <summary>The number of mailboxes and names together. At the limit, the cache is emptied.</summary>
     private const int WeightMax = 64 * 1024;
@@ -23,13 +23,13 @@ internal sealed class KnownFolders(IShardHomes homes)
     public async ValueTask<FolderId?> FindAsync(IFolderStore store, MailboxId mailbox, string name)
     {
         Names? names = null;
-        if (homes.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.Here } home)
+        if (owners.Find(ShardId.Of(mailbox)) is { Kind: HomeKind.Here } owner)
         {
             lock (_gate)
             {
                 names = _mailboxes.GetValueOrDefault(mailbox);
-                names = names is not null && (names.IsChanging || names.Epoch == home.Epoch)
-                    ? names : Replace(mailbox, new(home.Epoch, isChanging: false));
+                names = names is not null && (names.IsChanging || names.Epoch == owner.Epoch)
+                    ? names : Replace(mailbox, new(owner.Epoch, isChanging: false));
                 if (names.Ids.TryGetValue(name, out var known))
                 {
                     return known;

@@ -40,7 +40,7 @@ public sealed class OpenFolder
         OpenFolders folders, IFolderStore store, MailboxId mailbox, FolderId folder, FolderView? view)
     {
         (_folders, _store, _mailbox, _folder, _view) = (folders, store, mailbox, folder, view);
-        Told = OnTold;
+        Listener = OnNotified;
     }
 
     /// <summary>The mailbox may have changed, or a failed read should be repeated. Raised on any thread.</summary>
@@ -66,7 +66,7 @@ public sealed class OpenFolder
     internal long Version => Volatile.Read(ref _version);
 
     /// <summary>The listener for <see cref="MailboxNotifications"/> and for notifications from other nodes.</summary>
-    internal Action<ModSeq> Told { get; }
+    internal Action<ModSeq> Listener { get; }
 
     internal int Sessions { get; set; }
 
@@ -100,7 +100,7 @@ public sealed class OpenFolder
         lock (_gate)
         {
             Note(atLeast);
-            if (!asksStore && _view is not null && _readVersion == Version && _folders.HearsOf(_mailbox))
+            if (!asksStore && _view is not null && _readVersion == Version && _folders.IsNotifiedOf(_mailbox))
             {
                 return new(_view);
             }
@@ -195,7 +195,7 @@ public sealed class OpenFolder
         Doubt();
     }
 
-    private void OnTold(ModSeq modSeq)
+    private void OnNotified(ModSeq modSeq)
     {
         if (modSeq == MailboxNotifications.Committed)
         {

@@ -14,13 +14,13 @@ public sealed partial class OpenFolders : IDisposable
     /// <summary>
     /// The maximum total number of messages in the cached views of closed folders. Each takes 72 bytes.
     /// </summary>
-    private const int ClosedMessagesMost = 128 * 1024;
+    private const int ClosedMessagesMax = 128 * 1024;
 
     /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>
     private const int CountedInMemoryMax = 4096;
 
     private readonly Lock _gate = new();
-    private readonly ClosedViews _closed = new(ClosedMessagesMost);
+    private readonly ClosedViews _closed = new(ClosedMessagesMax);
     private readonly Dictionary<MailboxId, List<OpenFolder>> _open = [];
     private readonly IFolderStore _store;
     private readonly MailboxRegion _region;
@@ -106,7 +106,7 @@ public sealed partial class OpenFolders : IDisposable
                 open = new OpenFolder(this, _store, mailbox, folder, _closed.Take(mailbox, folder));
                 others.Add(open);
                 // Subscribe before the first read, so that no change is missed.
-                _region.News.Add(mailbox, open.Told);
+                _region.Notifications.Add(mailbox, open.Listener);
             }
 
             open.Sessions++;
@@ -123,7 +123,7 @@ public sealed partial class OpenFolders : IDisposable
         {
             if (--folder.Sessions == 0)
             {
-                _region.News.Remove(folder.Mailbox, folder.Told);
+                _region.Notifications.Remove(folder.Mailbox, folder.Listener);
                 var others = _open[folder.Mailbox];
                 others.Remove(folder);
                 if (others.Count == 0)
@@ -153,7 +153,7 @@ public sealed partial class OpenFolders : IDisposable
     /// Returns whether this node currently receives the mailbox's change notifications. If so, a view stays valid until
     /// one arrives.
     /// </summary>
-    internal bool HearsOf(MailboxId mailbox) => _subscriptions?.HearsOf(mailbox) ?? true;
+    internal bool IsNotifiedOf(MailboxId mailbox) => _subscriptions?.IsNotifiedOf(mailbox) ?? true;
 
     private OpenFolder[] FoldersOf(MailboxId mailbox)
     {

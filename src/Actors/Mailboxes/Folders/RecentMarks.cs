@@ -14,11 +14,11 @@ internal sealed class RecentMarks(TimeProvider time)
     /// <summary>
     /// The maximum number of folders tracked. If a folder is evicted, its latest messages become \Recent again.
     /// </summary>
-    private const int FoldersMost = 16 * 1024;
+    private const int FoldersMax = 16 * 1024;
 
     private readonly Lock _gate = new();
     private readonly BoundedCache<(MailboxId, FolderId, UidValidity), Uid> _marks =
-        new(FoldersMost, TimeSpan.FromDays(1), time);
+        new(FoldersMax, TimeSpan.FromDays(1), time);
 
     /// <summary>
     /// Returns the first UID that no session has seen yet, and marks the view's messages as seen by a session.

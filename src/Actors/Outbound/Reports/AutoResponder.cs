@@ -27,8 +27,8 @@ public sealed class AutoResponder
         _owners = new(
             async () => !(await store.ListMailboxesAsync(DateTimeOffset.MinValue, 1, CancellationToken.None)).IsEmpty,
             mailboxes => store.FilterMailboxesAsync(mailboxes, time.GetUtcNow()), CacheLifetime, time);
-        var parts = new AutoReplyDependencies(store, reports, spool, time, _log);
-        _actor = system.ActorOf(Props.Create<AutoReplyActor>(parts), "auto-replies");
+        var dependencies = new AutoReplyDependencies(store, reports, spool, time, _log);
+        _actor = system.ActorOf(Props.Create<AutoReplyActor>(dependencies), "auto-replies");
     }
 
     /// <summary>
@@ -89,11 +89,11 @@ internal sealed class AutoReplyActor : UntypedActor
     /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromDays(7);
 
-    private readonly AutoReplyDependencies _parts;
+    private readonly AutoReplyDependencies _dependencies;
     private readonly Queue<Arrived> _waiting = new();
     private bool _isAnswering;
 
-    public AutoReplyActor(AutoReplyDependencies parts) => _parts = parts;
+    public AutoReplyActor(AutoReplyDependencies dependencies) => _dependencies = dependencies;
 
     protected override void OnReceive(object message)
     {
@@ -125,23 +125,23 @@ internal sealed class AutoReplyActor : UntypedActor
         _isAnswering = true;
         AnswerAsync(next).PipeTo(Self, useConfigureAwait: true, failure: failure =>
         {
-            OutboundLog.AutoReplyFailed(_parts.Log, failure);
+            OutboundLog.AutoReplyFailed(_dependencies.Log, failure);
             return Answered.Instance;
         });
     }
 
     private async Task<Answered> AnswerAsync(Arrived arrived)
     {
-        var now = _parts.Time.GetUtcNow();
-        if (await _parts.Store.FindAsync(arrived.Mailbox, CancellationToken.None) is { } reply
+        var now = _dependencies.Time.GetUtcNow();
+        if (await _dependencies.Store.FindAsync(arrived.Mailbox, CancellationToken.None) is { } reply
             && AutomaticReply.IsInForce(reply, now)
             && AutomaticReply.HindranceOf(arrived.Header, arrived.Sender, [arrived.Address]) == ReplyHindrance.None
-            && await _parts.Store.TryTakeTurnAsync(
+            && await _dependencies.Store.TryTakeTurnAsync(
                 arrived.Mailbox, arrived.Sender.ToLowerInvariant(), now - Interval, now, CancellationToken.None))
         {
-            var mail = await _parts.Reports.AnswerAsync(
+            var mail = await _dependencies.Reports.AnswerAsync(
                 reply, arrived.Mailbox, arrived.Header, arrived.Sender, arrived.Address, now);
-            await _parts.Spool.AcceptAsync(mail);
+            await _dependencies.Spool.AcceptAsync(mail);
         }
 
         return Answered.Instance;

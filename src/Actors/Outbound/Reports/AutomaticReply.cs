@@ -74,7 +74,7 @@ public static class AutomaticReply
     {
         var header = WrittenMessage.HeaderOf(octets);
         var answered = WrittenMessage.SubjectOf(header);
-        var subject = reply.Subject.Length > 0 ? ForeignText.OneLine(reply.Subject)
+        var subject = reply.Subject.Length > 0 ? UntrustedText.OneLine(reply.Subject)
             : answered.Length > 0 ? $"Automatic reply: {answered}"
             : "Automatic reply";
         var from = new MailboxAddress(null, address);

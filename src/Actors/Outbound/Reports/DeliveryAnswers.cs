@@ -93,7 +93,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
                     TraceHeaders.AddressOf(envelope.From), TraceHeaders.AddressOf(recipient.Path), envelope.Body,
                     envelope.SmtpUtf8, envelope.User?.Address)
                 {
-                    Wishes = Spool.WishesOf(envelope, recipient), Origin = message.Origin,
+                    Wishes = Spool.DsnOptionsOf(envelope, recipient), Origin = message.Origin,
                 },
                 time.GetUtcNow(), 0, null, null, message.Traits),
             "", reply);

@@ -66,7 +66,7 @@ public static class DeliveryReport
     {
         var octets = Math.Max(ReplyOctetsMin, RepliesOctetsMax / recipients.Length);
         return ImmutableArray.CreateRange(recipients, recipient => recipient.Reply.Verbatim is { } verbatim
-            ? recipient with { Reply = recipient.Reply with { Verbatim = ForeignText.OneLine(verbatim, octets) } }
+            ? recipient with { Reply = recipient.Reply with { Verbatim = UntrustedText.OneLine(verbatim, octets) } }
             : recipient);
     }
 

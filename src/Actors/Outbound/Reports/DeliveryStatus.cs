@@ -21,12 +21,12 @@ internal static class DeliveryStatus
         var text = new StringBuilder();
         if (message.EnvelopeId is { } id)
         {
-            Add(text, "Original-Envelope-Id", ForeignText.OneAsciiLine(id));
+            Add(text, "Original-Envelope-Id", UntrustedText.OneAsciiLine(id));
         }
 
         Add(text, "Reporting-MTA", $"dns; {message.HostName}");
         Add(text, "Arrival-Date", DateUtils.FormatDate(message.Arrived));
-        Add(text, "X-MailCluster-Queue-Id", ForeignText.OneAsciiLine(message.QueueId));
+        Add(text, "X-MailCluster-Queue-Id", UntrustedText.OneAsciiLine(message.QueueId));
         foreach (var recipient in recipients)
         {
             text.Append("\r\n");
@@ -42,11 +42,11 @@ internal static class DeliveryStatus
         if (recipient.OriginalRecipient is { } original)
         {
             // A UTF-8 address stays encoded unless the DSN has the international form (RFC 6533 §3).
-            Add(text, "Original-Recipient", ForeignText.OneLine(
+            Add(text, "Original-Recipient", UntrustedText.OneLine(
                 isInternational || Ascii.IsValid(original) ? original : OriginalRecipient.Encode(original, false)));
         }
 
-        var address = ForeignText.OneLine(recipient.Address);
+        var address = UntrustedText.OneLine(recipient.Address);
         Add(text, "Final-Recipient", Ascii.IsValid(address) ? $"rfc822;{address}"
             : isInternational ? $"utf-8;{address}"
             : OriginalRecipient.Encode($"utf-8;{address}", isSmtpUtf8: false));
@@ -61,7 +61,7 @@ internal static class DeliveryStatus
         Add(text, "Status", StatusOf(recipient));
         if (!string.IsNullOrEmpty(recipient.Host))
         {
-            Add(text, "Remote-MTA", $"dns; {ForeignText.OneAsciiLine(recipient.Host)}");
+            Add(text, "Remote-MTA", $"dns; {UntrustedText.OneAsciiLine(recipient.Host)}");
         }
 
         var reply = recipient.Reply.ToString();
@@ -69,8 +69,8 @@ internal static class DeliveryStatus
         {
             // The type "smtp" is only for replies that came from a remote server (RFC 3461 §9.2).
             var kind = recipient.Reply.Code == 0 ? "x-mailcluster" : "smtp";
-            var said = isInternational ? ForeignText.OneLine(reply) : ForeignText.OneAsciiLine(reply);
-            AddFolded(text, "Diagnostic-Code", $"{kind}; {said}");
+            var reason = isInternational ? UntrustedText.OneLine(reply) : UntrustedText.OneAsciiLine(reply);
+            AddFolded(text, "Diagnostic-Code", $"{kind}; {reason}");
         }
 
         if (recipient.LastAttempt is { } last)

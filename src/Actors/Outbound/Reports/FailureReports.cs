@@ -136,7 +136,7 @@ internal sealed class FailureReports(
     }
 
     private static bool IsReportWanted(ReportedCopy copy) =>
-        ReportPolicy.IsDue(copy.Row.Envelope.Sender, copy.Wishes.Notify, ReportedAction.Failed);
+        ReportPolicy.IsDue(copy.Row.Envelope.Sender, copy.DsnOptions.Notify, ReportedAction.Failed);
 
     /// <summary>
     /// Formats the last error to store in a marked row, such as "mx.b.test: 550 5.1.1 User unknown". If the server's

@@ -8,7 +8,7 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// <param name="Host">The server that replied last, or empty if the result is local.</param>
 internal sealed record ReportedCopy(SpoolRow Row, string Host, RemoteReply Reply)
 {
-    public ReportWishes Wishes => Row.Envelope.Wishes;
+    public ReportWishes DsnOptions => Row.Envelope.Wishes;
 
     /// <inheritdoc cref="TransferEnd.Answered.Note"/>
     public string? Note { get; init; }

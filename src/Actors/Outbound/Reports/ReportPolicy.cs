@@ -12,12 +12,12 @@ public static class ReportPolicy
     /// </summary>
     public static bool IsDue(string sender, NotifyOn notify, ReportedAction action)
     {
-        var wishes = new ReportWishes(notify);
+        var dsnOptions = new ReportWishes(notify);
         return sender.Length > 0 && action switch
         {
-            ReportedAction.Failed => wishes.WantsFailure,
-            ReportedAction.Delayed => wishes.WantsDelay,
-            _ => wishes.WantsSuccess,
+            ReportedAction.Failed => dsnOptions.WantsFailure,
+            ReportedAction.Delayed => dsnOptions.WantsDelay,
+            _ => dsnOptions.WantsSuccess,
         };
     }
 

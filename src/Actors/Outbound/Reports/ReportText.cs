@@ -46,8 +46,8 @@ internal static class ReportText
 
     private static void Write(StringBuilder text, ReportedRecipient recipient)
     {
-        var address = $"\n\n{Indent}{ForeignText.OneLine(recipient.Address)}\n\n";
-        var host = string.IsNullOrEmpty(recipient.Host) ? null : ForeignText.OneLine(recipient.Host);
+        var address = $"\n\n{Indent}{UntrustedText.OneLine(recipient.Address)}\n\n";
+        var host = string.IsNullOrEmpty(recipient.Host) ? null : UntrustedText.OneLine(recipient.Host);
         switch (recipient.Action)
         {
             case ReportedAction.Failed:
@@ -78,7 +78,7 @@ internal static class ReportText
     /// <summary>Returns the paragraph that gives the reason, followed by an empty line.</summary>
     private static string Reason(ReportedRecipient recipient, string? host)
     {
-        var reply = ForeignText.OneLine(recipient.Reply.ToString()).Trim();
+        var reply = UntrustedText.OneLine(recipient.Reply.ToString()).Trim();
         return reply.Length == 0 ? string.Empty
             : recipient.Reply.Code != 0
                 ? $"because the server {host ?? "of the recipient"} said:\n\n{Wrapped(reply)}\n\n"

@@ -28,7 +28,7 @@ public sealed class SenderReports(
     private const int ReturnedOctetsMax = 40 * 1024;
 
     /// <summary>The lower limit that is used if transfer encoding has made the DSN too large.</summary>
-    private const int ReturnedOctetsLeast = 8 * 1024;
+    private const int ReturnedOctetsMin = 8 * 1024;
 
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
@@ -101,7 +101,7 @@ public sealed class SenderReports(
         var report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsMax), due, body, now);
         if (report.Octets.Length > BodyLayout.HeadOctetsMax)
         {
-            report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsLeast), due, body, now);
+            report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsMin), due, body, now);
         }
 
         // A DSN quotes the header, so it needs the same protection as the message (RFC 8689 §5).
@@ -179,12 +179,12 @@ public sealed class SenderReports(
     private ReportedRecipient Recipient(ReportedCopy copy, ReportedAction action, DateTimeOffset now)
     {
         var row = copy.Row;
-        var original = copy.Wishes.OriginalRecipient;
+        var original = copy.DsnOptions.OriginalRecipient;
 
         // A user's forwarding target is confidential (RFC 3464 §4.2).
         var address = row.Remote is { ForwardedBy: not null }
             && original?.Split(';', 2) is [_, var own] ? own : row.Envelope.Recipient;
-        return new(address, action, copy.Reply, copy.Wishes.Notify)
+        return new(address, action, copy.Reply, copy.DsnOptions.Notify)
         {
             OriginalRecipient = original,
             Host = copy.Host.Length > 0 ? copy.Host : null,

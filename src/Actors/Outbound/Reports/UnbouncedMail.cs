@@ -82,7 +82,7 @@ internal sealed class UnbouncedMail(
     private static bool MustBeKept(ReportedCopy copy, ReportMail bounce)
     {
         // A sender who has asked for no bounce (NOTIFY=NEVER) has accepted that the message may be lost.
-        if (copy.Row.Remote!.Clearance is null || !copy.Wishes.WantsFailure)
+        if (copy.Row.Remote!.Clearance is null || !copy.DsnOptions.WantsFailure)
         {
             return false;
         }

@@ -46,7 +46,7 @@ public sealed record WrittenMessage(string Recipient, byte[] Octets, SmtpBodyKin
 
     /// <summary>Returns the subject on one line, or an empty string if there is none.</summary>
     internal static string SubjectOf(HeaderList header) =>
-        ForeignText.OneLine(header[HeaderId.Subject] ?? string.Empty, octetsMax: 200).Trim();
+        UntrustedText.OneLine(header[HeaderId.Subject] ?? string.Empty, octetsMax: 200).Trim();
 
     /// <summary>
     /// Returns whether the addresses require SMTPUTF8, in which case the whole path is 8-bit clean (RFC 6531 §3.1). Our

@@ -21,7 +21,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     public long NextConnection() => Interlocked.Increment(ref _connections);
 
     /// <summary>
-    /// Call it once, when the client's address is known, and store the result in <see cref="ClientConnection.Place"/>.
+    /// Call it once, when the client's address is known, and store the result in <see cref="ClientConnection.Slot"/>.
     /// </summary>
     public async ValueTask<ConnectionSlot> EnterAsync(ClientConnection connection, BindingEdge binding)
     {
@@ -40,7 +40,7 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
             return new(ConnectionRefusal.OutOfResources, false, false, false);
         }
 
-        if (!binding.Places.TryEnter(out var before))
+        if (!binding.Slots.TryEnter(out var before))
         {
             return new(ConnectionRefusal.BindingFull, false, false, false);
         }
@@ -50,30 +50,30 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
             return new(null, true, false, false);
         }
 
-        var limit = binding.Sources.LimitWith(binding.Places.Max, before);
+        var limit = binding.Sources.LimitWith(binding.Slots.Max, before);
         var admission = await limits.AdmitAsync(binding.Scope, connection.Source, connection.Id, limit)
             .ConfigureAwait(false);
         return admission switch
         {
             Admission.Admitted => new(null, true, true, false),
             Admission.AdmittedOwing => new(null, true, true, binding.Sources.Tarpits),
-            Admission.TooMany => TurnAway(binding, ConnectionRefusal.SourceFull),
-            _ when status.AdmitsUnchecked(binding.Sources) => LetIn(connection, binding, limit),
-            _ => TurnAway(binding, ConnectionRefusal.LimitUnknown),
+            Admission.TooMany => Reject(binding, ConnectionRefusal.SourceFull),
+            _ when status.AdmitsUnchecked(binding.Sources) => Admit(connection, binding, limit),
+            _ => Reject(binding, ConnectionRefusal.LimitUnknown),
         };
     }
 
     public void Leave(ClientConnection connection, BindingEdge binding)
     {
-        var place = connection.Place;
-        if (place.HasPermit)
+        var slot = connection.Slot;
+        if (slot.HasPermit)
         {
             limits.Release(binding.Scope, connection.Source, connection.Id);
         }
 
-        if (place.IsInBinding)
+        if (slot.IsInBinding)
         {
-            binding.Places.Leave();
+            binding.Slots.Leave();
         }
     }
 
@@ -81,18 +81,18 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
     /// Admits a connection while the owning node is unreachable, applying the per-address limit locally. The connection
     /// is counted cluster-wide as soon as the owner is back.
     /// </summary>
-    private ConnectionSlot LetIn(ClientConnection connection, BindingEdge binding, int limit) =>
+    private ConnectionSlot Admit(ClientConnection connection, BindingEdge binding, int limit) =>
         limits.TryHoldUnasked(binding.Scope, connection.Source, connection.Id, limit)
             ? new(null, true, true, false)
-            : TurnAway(binding, ConnectionRefusal.SourceFull);
+            : Reject(binding, ConnectionRefusal.SourceFull);
 
     /// <summary>
     /// Refuses a connection and frees its listener slot at once. Otherwise a client that is over its limit could fill
     /// the listener with refused connections, for example by stalling their TLS handshakes.
     /// </summary>
-    private static ConnectionSlot TurnAway(BindingEdge binding, ConnectionRefusal why)
+    private static ConnectionSlot Reject(BindingEdge binding, ConnectionRefusal why)
     {
-        binding.Places.Leave();
+        binding.Slots.Leave();
         return new(why, false, false, false);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class MailAccept : IConnectionListener
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>The pause after running out of file descriptors, to let other connections close.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Rejections are batched at this interval, because waking the thread costs as much as rejecting a connection.
@@ -79,7 +79,7 @@ internal sealed class MailAccept : IConnectionListener
 
     public EndPoint EndPoint { get; }
 
-    public bool IsForStrangers => _binding.IsForStrangers;
+    public bool IsGateway => _binding.IsGateway;
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
@@ -101,7 +101,7 @@ internal sealed class MailAccept : IConnectionListener
     /// <summary>
     /// Passes a connection to the server. Its space in the channel was reserved when it was accepted.
     /// </summary>
-    public void LetIn(Socket client)
+    public void Admit(Socket client)
     {
         if (!_accepted.Writer.TryWrite(client))
         {
@@ -163,7 +163,7 @@ internal sealed class MailAccept : IConnectionListener
                     EdgeLog.AcceptFailed(_log, _binding.Name, e.Message);
                 }
 
-                _stop.Token.WaitHandle.WaitOne(Rest);
+                _stop.Token.WaitHandle.WaitOne(RetryDelay);
             }
             catch (SocketException)
             {
@@ -186,9 +186,9 @@ internal sealed class MailAccept : IConnectionListener
             _gate.NoteAccept(WaitOf(client));
         }
 
-        if (_gate.Judge(_binding.IsForStrangers) is not ShedReason.None and var why)
+        if (_gate.Judge(_binding.IsGateway) is not ShedReason.None and var why)
         {
-            TurnAway(client);
+            Reject(client);
             _gate.Shed(_binding, why);
             Gather();
             return;
@@ -258,7 +258,7 @@ internal sealed class MailAccept : IConnectionListener
         }
     }
 
-    private void TurnAway(Socket client)
+    private void Reject(Socket client)
     {
         try
         {

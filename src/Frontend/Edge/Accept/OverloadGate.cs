@@ -25,7 +25,7 @@ internal enum ShedReason
 internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 {
     /// <summary>The rejection threshold for users is this many times the threshold for gateway clients.</summary>
-    private const int UsersPatience = 4;
+    private const int UsersTimeout = 4;
 
     /// <summary>
     /// New connections are queued once the scheduling delay exceeds <see cref="BackPressureOptions.MaxTurnDelay"/>
@@ -37,7 +37,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     /// How many queued connections are admitted each time that a probe returns. A session takes about ten scheduling
     /// rounds, so about eighty sessions run at once.
     /// </summary>
-    private const int LetInAtOnce = 8;
+    private const int AdmitAtOnce = 8;
 
     /// <summary>
     /// A probe (see <see cref="EngineProbe"/>) that is not back after this time counts as lost, so that measuring goes
@@ -54,15 +54,15 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private readonly long _origin;
     private readonly EngineProbe? _probe;
     private readonly Action<IThreadPoolWorkItem>? _send;
-    private readonly QueueLimits? _turnsOfStrangers;
+    private readonly QueueLimits? _gatewayTurns;
     private readonly QueueLimits? _turnsOfUsers;
     private readonly QueueLimits? _commits;
     private readonly AcceptQueue _waiting;
     private readonly ITimer? _lost;
-    private QueueLevel _strangers;
+    private QueueLevel _gatewayClients;
     private QueueLevel _users;
     private QueueLevel _committing;
-    private long _strangersUntil;
+    private long _gatewayUntil;
     private long _usersUntil;
     private long _committingUntil;
     private long _quietUntil;
@@ -86,8 +86,8 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         if (options.MaxTurnDelay is { TotalMilliseconds: > 0 and var turn })
         {
             // A garbage collection or a burst causes delays of less than 200 ms, and must not trigger shedding.
-            _turnsOfStrangers = new((long)turn, Interval: 200, Samples: 2, Memory: 1_000);
-            _turnsOfUsers = _turnsOfStrangers with { Target = UsersPatience * (long)turn };
+            _gatewayTurns = new((long)turn, Interval: 200, Samples: 2, Memory: 1_000);
+            _turnsOfUsers = _gatewayTurns with { Target = UsersTimeout * (long)turn };
             _probe = send is null ? new EngineProbe(this) : null;
             _send = send ?? (_ => _probe!.Send());
             _lost = time.CreateTimer(
@@ -102,7 +102,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>Describes which clients are being rejected and why, for /health/ready. Null if none are.</summary>
-    public string? Why => (Judge(isStranger: true), Judge(isStranger: false)) switch
+    public string? Reason => (Judge(isGateway: true), Judge(isGateway: false)) switch
     {
         (_, not ShedReason.None) => $"new connections are rejected: {Cause(ShedReason.Turn)}",
         (not ShedReason.None and var why, _) => $"new connections to gateway listeners are rejected: {Cause(why)}",
@@ -124,15 +124,15 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private long Now => (long)_time.GetElapsedTime(_origin).TotalMilliseconds;
 
     /// <summary>Decides whether to shed a connection that was just accepted. It is cheap and takes no lock.</summary>
-    public ShedReason Judge(bool isStranger)
+    public ShedReason Judge(bool isGateway)
     {
         var now = Now;
-        if (now < Volatile.Read(ref isStranger ? ref _strangersUntil : ref _usersUntil))
+        if (now < Volatile.Read(ref isGateway ? ref _gatewayUntil : ref _usersUntil))
         {
             return ShedReason.Turn;
         }
 
-        return isStranger && now < Volatile.Read(ref _committingUntil) ? ShedReason.Commit : ShedReason.None;
+        return isGateway && now < Volatile.Read(ref _committingUntil) ? ShedReason.Commit : ShedReason.None;
     }
 
     /// <summary>
@@ -147,7 +147,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
 
         var late = Now - Volatile.Read(ref _probeSince);
-        if (late > _turnsOfStrangers?.Target)
+        if (late > _gatewayTurns?.Target)
         {
             NoteTurn(TimeSpan.FromMilliseconds(late));
         }
@@ -172,7 +172,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
         else
         {
-            listener.LetIn(client);
+            listener.Admit(client);
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
         foreach (var one in all)
         {
-            one.LetIn();
+            one.Admit();
         }
     }
 
@@ -204,9 +204,9 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         Volatile.Write(ref _lastTurn, now - Volatile.Read(ref _probeSent));
         Volatile.Write(ref _probes, 0);
         NoteTurn(TimeSpan.FromMilliseconds(waited));
-        for (var count = 0; count < LetInAtOnce && TakeNext() is { } next; count++)
+        for (var count = 0; count < AdmitAtOnce && TakeNext() is { } next; count++)
         {
-            next.LetIn();
+            next.Admit();
         }
 
         if (Waiting > 0)
@@ -220,7 +220,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     /// </summary>
     public void NoteTurn(TimeSpan waited)
     {
-        if (_turnsOfStrangers is null || _turnsOfUsers is null)
+        if (_gatewayTurns is null || _turnsOfUsers is null)
         {
             return;
         }
@@ -230,11 +230,11 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         long longest;
         lock (_gate)
         {
-            var users = _waiting.Age(isStranger: false, now);
-            longest = Math.Max(users, _waiting.Age(isStranger: true, now));
-            _strangers = _strangers.Next(milliseconds + longest, now, _turnsOfStrangers);
+            var users = _waiting.Age(isGateway: false, now);
+            longest = Math.Max(users, _waiting.Age(isGateway: true, now));
+            _gatewayClients = _gatewayClients.Next(milliseconds + longest, now, _gatewayTurns);
             _users = _users.Next(milliseconds + users, now, _turnsOfUsers);
-            Volatile.Write(ref _strangersUntil, _strangers.StandsUntil);
+            Volatile.Write(ref _gatewayUntil, _gatewayClients.StandsUntil);
             Volatile.Write(ref _usersUntil, _users.StandsUntil);
         }
 
@@ -259,7 +259,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
     public void Shed(BindingEdge binding, ShedReason why)
     {
-        _metrics.Shed(binding.Protocol, binding.IsForStrangers, why);
+        _metrics.Shed(binding.Protocol, binding.IsGateway, why);
         var now = Now;
         var quietUntil = Volatile.Read(ref _quietUntil);
         if (now >= quietUntil && Interlocked.CompareExchange(
@@ -305,7 +305,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
     private bool IsLate()
     {
-        var late = _turnsOfStrangers!.Target / LateShare;
+        var late = _gatewayTurns!.Target / LateShare;
         return Volatile.Read(ref _lastTurn) > late
             || (Volatile.Read(ref _probes) != 0 && Now - Volatile.Read(ref _probeSent) > late);
     }

@@ -27,7 +27,7 @@ internal static class ArrivalOrigin
 
         // The checks say nothing about a sender that a milter has set. Milters are the host's.
         return sender == given || !origin.MayBeAnswered ? origin
-            : origin with { Sender = message.IsFromStranger ? AddressProof.None : AddressProof.Host };
+            : origin with { Sender = message.IsFromUntrustedClient ? AddressProof.None : AddressProof.Host };
     }
 
     private static MailOrigin Checked(OriginReport report, string? senderDomain)

@@ -31,7 +31,7 @@ internal sealed record ArrivedMessage(
     public required Func<Task<ClientName>> FindClientNameAsync { get; init; }
 
     /// <summary>True if the client is neither authenticated nor listed in RelayFrom.</summary>
-    public bool IsFromStranger { get; init; }
+    public bool IsFromUntrustedClient { get; init; }
 
     /// <summary>True if the client is listed in RelayFrom.</summary>
     public bool IsFromHost { get; init; }

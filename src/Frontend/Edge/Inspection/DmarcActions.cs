@@ -29,8 +29,8 @@ internal sealed class DmarcActions(AccountDirectory directory, ITenantStore tena
                 ? await directory.FindTenantAsync(domain, cancellationToken).ConfigureAwait(false) : null;
             if (asked.Add(tenant))
             {
-                var action = tenant is { } customer
-                    ? await tenants.DmarcActionOfAsync(customer, cancellationToken).ConfigureAwait(false)
+                var action = tenant is { } tenantId
+                    ? await tenants.DmarcActionOfAsync(tenantId, cancellationToken).ConfigureAwait(false)
                     : DmarcAction.Junk;
                 mildest = action < mildest ? action : mildest;
             }

@@ -80,7 +80,7 @@ internal static class InspectorChain
         {
             From = pass.Sender ?? envelope.From,
             Recipients =
-                [.. envelope.Recipients.Where((_, place) => !gone.Contains(place)), .. pass.AddedRecipients],
+                [.. envelope.Recipients.Where((_, index) => !gone.Contains(index)), .. pass.AddedRecipients],
             Refused =
             [
                 .. envelope.Refused,

@@ -104,7 +104,7 @@ internal sealed class MilterInspector(
     private async ValueTask<InspectionVerdict> PassedAsync(ArrivedMessage message, MilterVerdict.Pass pass)
     {
         ImmutableArray<int> removed =
-            pass.RemovedRecipients.IsEmpty ? [] : PlacesOf(message.Envelope, pass.RemovedRecipients);
+            pass.RemovedRecipients.IsEmpty ? [] : IndexesOf(message.Envelope, pass.RemovedRecipients);
         return new InspectionVerdict.Pass
         {
             Fields = [.. pass.Fields.Select(added => new HeaderField(added.Name, added.Value))],
@@ -125,7 +125,7 @@ internal sealed class MilterInspector(
     private async ValueTask<ImmutableArray<SmtpRecipient>> AddedAsync(
         ArrivedMessage message, ImmutableArray<int> removed, ImmutableArray<MilterRecipient> wanted)
     {
-        var known = message.Envelope.Recipients.Where((_, place) => !removed.Contains(place))
+        var known = message.Envelope.Recipients.Where((_, index) => !removed.Contains(index))
             .Select(static recipient => TraceHeaders.AddressOf(recipient.Path))
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var added = ImmutableArray.CreateBuilder<SmtpRecipient>();
@@ -202,10 +202,10 @@ internal sealed class MilterInspector(
         InspectionLog.AddressRefused(log, options.Address, caller.Binding, message.QueueId, role, address, why);
     }
 
-    private static ImmutableArray<int> PlacesOf(SmtpTransaction envelope, ImmutableArray<string> addresses) =>
+    private static ImmutableArray<int> IndexesOf(SmtpTransaction envelope, ImmutableArray<string> addresses) =>
     [
-        .. Enumerable.Range(0, envelope.Recipients.Length).Where(place => addresses.Contains(
-            TraceHeaders.AddressOf(envelope.Recipients[place].Path), StringComparer.OrdinalIgnoreCase)),
+        .. Enumerable.Range(0, envelope.Recipients.Length).Where(index => addresses.Contains(
+            TraceHeaders.AddressOf(envelope.Recipients[index].Path), StringComparer.OrdinalIgnoreCase)),
     ];
 
     /// <summary>Logs only the first failure and the recovery, because a line per message would flood the log.</summary>

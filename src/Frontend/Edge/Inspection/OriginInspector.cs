@@ -19,7 +19,7 @@ internal sealed class OriginInspector(
     public async ValueTask<InspectionVerdict> InspectAsync(
         ArrivedMessage message, CancellationToken cancellationToken)
     {
-        if (!message.IsFromStranger)
+        if (!message.IsFromUntrustedClient)
         {
             return InspectionVerdict.Pass.Unchanged;
         }

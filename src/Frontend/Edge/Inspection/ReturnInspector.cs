@@ -36,11 +36,11 @@ internal sealed class ReturnInspector(RecipientRoutes routes) : IMessageInspecto
         }
 
         var refused = ImmutableArray.CreateBuilder<(int, SmtpReply)>();
-        foreach (var (place, recipient) in message.Envelope.Recipients.Index())
+        foreach (var (index, recipient) in message.Envelope.Recipients.Index())
         {
             if (await routes.IsReturnAddressAsync(recipient.Path, cancellationToken).ConfigureAwait(false))
             {
-                refused.Add((place, OnlyReports));
+                refused.Add((index, OnlyReports));
             }
         }
 

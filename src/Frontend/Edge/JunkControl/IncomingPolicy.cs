@@ -27,7 +27,7 @@ internal sealed class IncomingPolicy(
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     /// <param name="neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
     public async ValueTask<bool> ConcernsAsync(
-        SmtpPath path, RecipientVerdict.Local verdict, bool isStranger, TenantId? neighbour)
+        SmtpPath path, RecipientVerdict.Local verdict, bool isUnauthenticated, TenantId? neighbour)
     {
         foreach (var target in verdict.Elsewhere)
         {
@@ -37,9 +37,9 @@ internal sealed class IncomingPolicy(
             }
         }
 
-        if (isStranger ? _checksAllClients : neighbour is null)
+        if (isUnauthenticated ? _checksAllClients : neighbour is null)
         {
-            return isStranger;
+            return isUnauthenticated;
         }
 
         if (!await owners.IsUsedAsync())

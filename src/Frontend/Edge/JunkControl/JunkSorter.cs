@@ -127,7 +127,7 @@ internal sealed class JunkSorter(
         {
             Array.ForEach(claimed, one => one.IsVerified = Clearance.MayChangeTenant(user));
         }
-        else if (matches.HasAllowEntry && message.IsFromStranger)
+        else if (matches.HasAllowEntry && message.IsFromUntrustedClient)
         {
             var report = message.Findings.Origin ?? await origin.CheckAsync(
                 new(client.Address, message.Envelope.Helo, sender, host.HostName), message.Octets, cancellationToken);

@@ -14,11 +14,11 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Frontend.Edge.JunkControl;
 
 /// <summary>A recipient that the directory has accepted.</summary>
-/// <param name="IsStranger">The client is neither authenticated nor listed in RelayFrom.</param>
+/// <param name="IsUnauthenticated">The client is neither authenticated nor listed in RelayFrom.</param>
 /// <param name="Neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
 internal sealed record RecipientQuestion(
-    IncomingClient Client, string Helo, SmtpPath From, SmtpPath To, RecipientVerdict.Local Verdict, bool IsStranger,
-    TenantId? Neighbour);
+    IncomingClient Client, string Helo, SmtpPath From, SmtpPath To, RecipientVerdict.Local Verdict,
+    bool IsUnauthenticated, TenantId? Neighbour);
 
 /// <summary>
 /// Decides at RCPT, in this order: blocked senders, DNS lists, greylisting, and the recipient's relay host. The relay
@@ -43,7 +43,7 @@ internal sealed class RecipientChecks(
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<RecipientVerdict> CheckAsync(RecipientQuestion asked) =>
-        ((asked.IsStranger || asked.Neighbour is not null ? await CheckSenderAsync(asked) : null)
+        ((asked.IsUnauthenticated || asked.Neighbour is not null ? await CheckSenderAsync(asked) : null)
             ?? await CheckRelayAsync(asked)) is { } refusal
             ? new RecipientVerdict.Refused(refusal) : asked.Verdict;
 
@@ -57,7 +57,7 @@ internal sealed class RecipientChecks(
             return Blocked;
         }
 
-        if (!asked.IsStranger || (!lists.IsOn && !greylist.IsOn))
+        if (!asked.IsUnauthenticated || (!lists.IsOn && !greylist.IsOn))
         {
             return null;
         }
@@ -147,7 +147,7 @@ internal sealed class RecipientChecks(
         {
             ProbeResult.Exists => null,
             ProbeResult.Unknown => UnknownAtRelay,
-            _ => asked.IsStranger ? NotVerified : null,
+            _ => asked.IsUnauthenticated ? NotVerified : null,
         };
     }
 }

@@ -24,7 +24,7 @@ internal sealed class SortedDelivery(
     /// <param name="accept">Commits a message in the usual way.</param>
     public async ValueTask<AcceptVerdict> AcceptAsync(
         AcceptedMessage message, JunkSorting sorted,
-        Func<AcceptedMessage, CancellationToken, ValueTask<AcceptVerdict>> accept, CancellationToken hurry)
+        Func<AcceptedMessage, CancellationToken, ValueTask<AcceptVerdict>> accept, CancellationToken stopWaiting)
     {
         Trace(message, sorted);
         var wanted = sorted.Copies.Where(static copies => !copies.IsJunk).ToList();
@@ -47,7 +47,7 @@ internal sealed class SortedDelivery(
 
         async ValueTask<AcceptVerdict> CommitAsync(AcceptedMessage part)
         {
-            var verdict = await accept(part, hurry);
+            var verdict = await accept(part, stopWaiting);
             message.Refusal = part.Refusal;
             return verdict;
         }

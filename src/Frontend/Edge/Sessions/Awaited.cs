@@ -26,8 +26,8 @@ internal enum Waiting : byte
 /// </summary>
 internal sealed class Awaited
 {
-    private readonly Action _tellReadable;
-    private readonly Action _tellAnswered;
+    private readonly Action _notifyReadable;
+    private readonly Action _notifyAnswered;
     private ValueTask<ReadResult> _read;
     private ReadResult _input;
     private ExceptionDispatchInfo? _failure;
@@ -36,12 +36,12 @@ internal sealed class Awaited
     /// <param name="session">The session actor. Completions run outside the actor, where Self would be wrong.</param>
     public Awaited(IActorRef session)
     {
-        _tellReadable = () =>
+        _notifyReadable = () =>
         {
             KeepInput();
             session.Tell(Signal.Readable, ActorRefs.NoSender);
         };
-        _tellAnswered = () => session.Tell(Signal.Answered, ActorRefs.NoSender);
+        _notifyAnswered = () => session.Tell(Signal.Answered, ActorRefs.NoSender);
     }
 
     public Waiting Now { get; private set; }
@@ -62,11 +62,11 @@ internal sealed class Awaited
         Now = Waiting.ForInput;
         if (read.IsCompleted)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static tell => tell(), _tellReadable, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(static notify => notify(), _notifyReadable, preferLocal: false);
         }
         else
         {
-            read.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_tellReadable);
+            read.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_notifyReadable);
         }
 
         return false;
@@ -142,7 +142,7 @@ internal sealed class Awaited
     {
         Now = what;
         _then = () => then(awaited.Result);
-        awaited.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_tellAnswered);
+        awaited.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_notifyAnswered);
     }
 
     private void Wait(Waiting what, ValueTask awaited, Action then)
@@ -153,6 +153,6 @@ internal sealed class Awaited
             awaited.GetAwaiter().GetResult();
             then();
         };
-        awaited.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_tellAnswered);
+        awaited.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_notifyAnswered);
     }
 }

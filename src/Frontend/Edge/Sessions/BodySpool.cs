@@ -140,7 +140,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
 
         var header = message[lead.Length..(int)Math.Min(missingAt, message.Length)];
         var rest = message[(lead.Length + header.Length)..];
-        PutBehind(TraceOctets, [.. fields, .. header, .. missing, .. rest]);
+        ReplaceHeadFrom(TraceOctets, [.. fields, .. header, .. missing, .. rest]);
         _hasUtf8Trace |= !Ascii.IsValid(fields);
     }
 
@@ -157,7 +157,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
             return false;
         }
 
-        PutBehind(TraceOctets, after);
+        ReplaceHeadFrom(TraceOctets, after);
         _hasUtf8Trace |= edit.AddsUtf8;
         return true;
     }
@@ -167,7 +167,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
     {
         var path = Encoding.UTF8.GetBytes($"Return-Path: <{TraceHeaders.AddressOf(sender)}>\r\n");
         var added = path.Length - (Head.Span.IndexOf((byte)'\n') + 1);
-        PutBehind(0, [.. path, .. Head.Span[(path.Length - added)..]]);
+        ReplaceHeadFrom(0, [.. path, .. Head.Span[(path.Length - added)..]]);
         (TraceOctets, _octets) = (TraceOctets + added, _octets - added);
         _hasUtf8Trace |= sender.NeedsUtf8;
     }
@@ -188,7 +188,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
         (_chunks, _octets, _isDotStuffed) = (0, _headLength - TraceOctets, false);
         byte[] header = [.. Head.Span[..TraceOctets], .. newHeader ?? Head.Span.Slice(TraceOctets, (int)headerOctets)];
         var isEnded = header is [.., (byte)'\n', (byte)'\n'] or [.., (byte)'\n', (byte)'\r', (byte)'\n'];
-        PutBehind(TraceOctets, [.. header.AsSpan(TraceOctets), .. isEnded ? [] : "\r\n"u8]);
+        ReplaceHeadFrom(TraceOctets, [.. header.AsSpan(TraceOctets), .. isEnded ? [] : "\r\n"u8]);
         ExpectChunk(long.MaxValue, isLast: true);
         return true;
     }
@@ -214,7 +214,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
     }
 
     /// <summary>Replaces the head of a fully received message, from the given offset on.</summary>
-    private void PutBehind(int start, ReadOnlySpan<byte> after)
+    private void ReplaceHeadFrom(int start, ReadOnlySpan<byte> after)
     {
         var before = Head.Span[start..];
         var whole = ArrayPool<byte>.Shared.Rent(start + after.Length);
@@ -232,16 +232,16 @@ internal sealed class BodySpool : IIncoming, IDisposable
         }
     }
 
-    private void TakeAll(in ReadOnlySequence<byte> buffer, long most, out long taken, out bool isEnd)
+    private void TakeAll(in ReadOnlySequence<byte> buffer, long max, out long taken, out bool isEnd)
     {
         taken = 0;
         isEnd = false;
         foreach (var segment in buffer)
         {
             var span = segment.Span;
-            if (span.Length > most - taken)
+            if (span.Length > max - taken)
             {
-                span = span[..(int)(most - taken)];
+                span = span[..(int)(max - taken)];
             }
 
             while (span.Length > 0 && !isEnd)
@@ -257,7 +257,7 @@ internal sealed class BodySpool : IIncoming, IDisposable
                 taken += consumed;
             }
 
-            if (isEnd || taken == most)
+            if (isEnd || taken == max)
             {
                 break;
             }

@@ -29,7 +29,7 @@ internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
     }
 
     /// <summary>Releases the compressor while the client is idle.</summary>
-    public void Rest() => Interlocked.Exchange(ref _resting, null)?.Dispose();
+    public void ReleaseIdleBuffers() => Interlocked.Exchange(ref _resting, null)?.Dispose();
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -86,7 +86,7 @@ internal sealed class DeflatedStream(Stream inner, Action fault) : Stream
         {
             _input.Dispose();
             _writing?.Dispose();
-            Rest();
+            ReleaseIdleBuffers();
         }
 
         base.Dispose(disposing);

@@ -31,7 +31,7 @@ internal interface IProtocolDriver
     Task WritingOutput => Task.CompletedTask;
 
     /// <summary>Sends the greeting, or the refusal if the connection was not admitted.</summary>
-    void Start(ConnectionSlot place, DateTimeOffset now);
+    void Start(ConnectionSlot slot, DateTimeOffset now);
 
     void Line(ReadOnlySpan<byte> line, DateTimeOffset now);
 
@@ -71,7 +71,7 @@ internal interface IProtocolDriver
     }
 
     /// <summary>Called when the client is idle, to release buffers that are kept only for speed.</summary>
-    void Rest();
+    void ReleaseIdleBuffers();
 
     /// <summary>Releases the resources of an unfinished transaction.</summary>
     void Abandon();

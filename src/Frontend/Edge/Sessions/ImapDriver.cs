@@ -27,7 +27,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private SelectedFolder? _folder;
     private readonly List<BodySpool> _messages = [];
     private FetchOut? _fetch;
-    private bool _hasNews;
+    private bool _hasUpdates;
     private bool _isKeepAliveDue;
 
     public int LineOctetsMax => session.LineOctetsMax;
@@ -43,9 +43,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public Task WritingOutput => _fetch?.Reading ?? Task.CompletedTask;
 
-    public void Start(ConnectionSlot place, DateTimeOffset now)
+    public void Start(ConnectionSlot slot, DateTimeOffset now)
     {
-        if (place.Refusal is { } why)
+        if (slot.Refusal is { } why)
         {
             session.TimedOut(
                 why == ConnectionRefusal.Draining ? ConnectionEndReason.Draining : ConnectionEndReason.LimitExceeded,
@@ -91,7 +91,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public void Drain() => session.Drain();
 
-    public void Woken() => _hasNews = true;
+    public void Woken() => _hasUpdates = true;
 
     public void KeepAlive()
     {
@@ -113,15 +113,15 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             turns.Connection.Output.Write(octets.Span);
         }
 
-        return !_hasNews;
+        return !_hasUpdates;
     }
 
     public bool CarryOut()
     {
-        if (!WriteReplies() && !_effects.TryPeek(out _) && _hasNews)
+        if (!WriteReplies() && !_effects.TryPeek(out _) && _hasUpdates)
         {
             session.Changed(_effects.List, _isKeepAliveDue);
-            (_hasNews, _isKeepAliveDue) = (false, false);
+            (_hasUpdates, _isKeepAliveDue) = (false, false);
         }
 
         if (WriteReplies() || !_effects.TryPeek(out var effect))
@@ -134,7 +134,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         return true;
     }
 
-    public void Rest()
+    public void ReleaseIdleBuffers()
     {
     }
 
@@ -484,7 +484,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private void Watch(bool isOn)
     {
         _folder?.Watch(isOn ? turns.Wake : null);
-        _hasNews &= isOn;
+        _hasUpdates &= isOn;
         turns.Connection.KeepAlive(isOn);
     }
 

@@ -159,7 +159,7 @@ internal sealed class LoginWatch : IDisposable
             if (connection.Login is { User: var user } && (isAll || domains.Contains(DomainOf(user)))
                 && !await IsActiveAsync(user).ConfigureAwait(false))
             {
-                connection.TellToEnd(ConnectionEndReason.AccountDisabled);
+                connection.RequestEnd(ConnectionEndReason.AccountDisabled);
             }
         }
     }

@@ -37,7 +37,7 @@ internal sealed class Logins(
             answer = new SaslAnswer.Unavailable();
         }
 
-        SayWho(protocol, question, answer);
+        LogLogin(protocol, question, answer);
         return answer;
     }
 
@@ -62,7 +62,7 @@ internal sealed class Logins(
         });
     }
 
-    private void SayWho(string protocol, SaslStep.Question question, SaslAnswer answer)
+    private void LogLogin(string protocol, SaslStep.Question question, SaslAnswer answer)
     {
         if (!log.IsEnabled(LogLevel.Debug))
         {

@@ -32,9 +32,9 @@ internal sealed class ManageSieveDriver(
 
     public long ProtocolErrors => session.ProtocolErrors;
 
-    public void Start(ConnectionSlot place, DateTimeOffset now)
+    public void Start(ConnectionSlot slot, DateTimeOffset now)
     {
-        if (place.Refusal is { } why)
+        if (slot.Refusal is { } why)
         {
             _effects.List.Add(ConnectionRefusals.ForManageSieve(why));
             _effects.List.Add(new ManageSieveEffect.End(ConnectionEndReason.LimitExceeded));
@@ -130,7 +130,7 @@ internal sealed class ManageSieveDriver(
         return true;
     }
 
-    public void Rest()
+    public void ReleaseIdleBuffers()
     {
     }
 

@@ -26,7 +26,7 @@ internal sealed class OpenSessions(IdleClock connections, MailClusterOptions opt
         var answer = new NodeSessions([.. found.Take(ListedMax).Select(View)], found.Count);
         if (question.Ends)
         {
-            found.ForEach(static connection => connection.TellToEnd(ConnectionEndReason.EndedByAdministrator));
+            found.ForEach(static connection => connection.RequestEnd(ConnectionEndReason.EndedByAdministrator));
         }
 
         return JsonSerializer.Serialize(answer, SessionJson.Default.NodeSessions);

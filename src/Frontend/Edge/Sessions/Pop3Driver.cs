@@ -42,9 +42,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public long ProtocolErrors => session.ProtocolErrors;
 
-    public void Start(ConnectionSlot place, DateTimeOffset now)
+    public void Start(ConnectionSlot slot, DateTimeOffset now)
     {
-        if (place.Refusal is { } why)
+        if (slot.Refusal is { } why)
         {
             _effects.List.Add(new Pop3Effect.Reply(ConnectionRefusals.ForPop3(why)));
             _effects.List.Add(new Pop3Effect.End(ConnectionEndReason.LimitExceeded));
@@ -141,7 +141,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         return true;
     }
 
-    public void Rest() => _ahead.Release();
+    public void ReleaseIdleBuffers() => _ahead.Release();
 
     public void Abandon()
     {

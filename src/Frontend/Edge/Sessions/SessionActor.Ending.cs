@@ -32,7 +32,7 @@ internal sealed partial class SessionActor
     /// <summary>Cancels the current wait of an expired connection, so that the final reply can be sent.</summary>
     private void Interrupt()
     {
-        _hurry?.Cancel();
+        _stopWaiting?.Cancel();
         switch (_awaited.Now)
         {
             case Waiting.ForInput:
@@ -45,7 +45,7 @@ internal sealed partial class SessionActor
                 _gone.Unregister();
                 _connection.EndHold();
                 _awaited.Forget();
-                SayLastLine(_connection.Expired!.Value);
+                SendLastLine(_connection.Expired!.Value);
                 break;
         }
     }
@@ -58,7 +58,7 @@ internal sealed partial class SessionActor
             _driver?.Drain();
             if (_awaited.Now == Waiting.ForAnswer)
             {
-                _hurry?.Cancel();
+                _stopWaiting?.Cancel();
             }
         }
 
@@ -74,7 +74,7 @@ internal sealed partial class SessionActor
         : _isDraining && !_driver!.IsBusy && _connection.IdleMilliseconds >= DrainGraceMilliseconds
             ? ConnectionEndReason.Draining : null;
 
-    private void SayLastLine(ConnectionEndReason why)
+    private void SendLastLine(ConnectionEndReason why)
     {
         (_whenFlushed, _incoming, _whenTransferred) = (null, null, null);
         _driver!.TimedOut(why);
@@ -88,14 +88,14 @@ internal sealed partial class SessionActor
     /// <summary>
     /// Handles an unexpected exception. This client gets a temporary failure; others are not affected.
     /// </summary>
-    private void SayFault()
+    private void HandleFault()
     {
         try
         {
             _connection.EndCommit();
             if (_driver is not null && _ended is null && _outgoing is null && _awaited.Now == Waiting.ForNothing)
             {
-                SayLastLine(ConnectionEndReason.ServerFault);
+                SendLastLine(ConnectionEndReason.ServerFault);
                 GoOn();
                 return;
             }

@@ -33,7 +33,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     private Action? _whenTransferred;
     private Action? _whenFlushed;
     private ReplyFlush _replies;
-    private CancellationTokenSource? _hurry;
+    private CancellationTokenSource? _stopWaiting;
     private CancellationTokenRegistration _gone;
     private ConnectionEndReason? _ended;
     private SessionPhase _phase;
@@ -85,7 +85,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         catch (Exception e)
         {
             EdgeLog.ConnectionFault(_services.Log, _binding.Edge.Name, e);
-            SayFault();
+            HandleFault();
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     protected override void PostStop()
     {
         _driver?.Abandon();
-        _hurry?.Dispose();
+        _stopWaiting?.Dispose();
         _gone.Unregister();
         if (_connection is not null)
         {
@@ -124,7 +124,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             case Signal signal when signal == Signal.Readable:
                 Take(_awaited.TakeInput());
                 break;
-            case Signal signal when signal == Signal.News && _awaited.Now == Waiting.ForInput:
+            case Signal signal when signal == Signal.Wakeup && _awaited.Now == Waiting.ForInput:
                 _driver!.Woken();
                 _connection.Input.CancelPendingRead();
                 break;
@@ -148,14 +148,14 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             case Signal signal when signal == Signal.Clock:
                 LookAtClocks();
                 break;
-            case Signal signal when signal == Signal.News:
+            case Signal signal when signal == Signal.Wakeup:
                 _driver?.Woken();
                 break;
             case Signal signal when signal == Signal.Drain:
                 Drain();
                 break;
             case SessionEnd end:
-                _connection.Expire(end.Why);
+                _connection.Expire(end.Reason);
                 Interrupt();
                 break;
         }
@@ -169,7 +169,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             _driver.Drain();
         }
 
-        _driver.Start(_connection.Place, _services.Time.GetUtcNow());
+        _driver.Start(_connection.Slot, _services.Time.GetUtcNow());
     }
 
     /// <summary>Works until something has to be waited for.</summary>
@@ -212,7 +212,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     {
         if (_connection.Expired is { } why)
         {
-            SayLastLine(why);
+            SendLastLine(why);
         }
         else if (_awaited.Read(_connection.Input, isLater: !_isGreeted, out var read))
         {
@@ -226,7 +226,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         if (read.IsCanceled && LastLineDue() is { } why)
         {
             _connection.Input.AdvanceTo(buffer.Start);
-            SayLastLine(why);
+            SendLastLine(why);
         }
         else if (_services.LoginWatch.IsCheckDue(_connection.Login) && !CheckLogin(read))
         {
@@ -308,14 +308,14 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     public void AskForCommit<TAnswer>(Func<CancellationToken, ValueTask<TAnswer>> question, Action<TAnswer> then)
     {
-        _hurry ??= new();
+        _stopWaiting ??= new();
         if (_isDraining || _connection.Expired is not null)
         {
-            _hurry.Cancel();
+            _stopWaiting.Cancel();
         }
 
         _connection.BeginCommit();
-        _awaited.For(Waiting.ForAnswer, question(_hurry.Token), answer =>
+        _awaited.For(Waiting.ForAnswer, question(_stopWaiting.Token), answer =>
         {
             _connection.EndCommit();
             then(answer);
@@ -326,7 +326,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     {
         if (_connection.Expired is { } why)
         {
-            SayLastLine(why);
+            SendLastLine(why);
             return;
         }
 
@@ -360,24 +360,24 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     public void Send(IOutgoing octets, Action then) => (_outgoing, _whenTransferred) = (octets, then);
 
-    public void Wake() => _self.Tell(Signal.News, ActorRefs.NoSender);
+    public void Wake() => _self.Tell(Signal.Wakeup, ActorRefs.NoSender);
 
     public void End(ConnectionEndReason reason) => _ended ??= reason;
 
     private void Handshake(Action then)
     {
         _phase = SessionPhase.Handshaking;
-        var hurry = _hurry = new();
+        var stopWaiting = _stopWaiting = new();
         if (_connection.Expired is not null)
         {
-            hurry.Cancel();
+            stopWaiting.Cancel();
         }
 
-        _awaited.For(Waiting.ForHandshake, _connection.HandshakeAsync(_services.Certificates, hurry.Token), tls =>
+        _awaited.For(Waiting.ForHandshake, _connection.HandshakeAsync(_services.Certificates, stopWaiting.Token), tls =>
         {
             _phase = SessionPhase.Serving;
-            hurry.Dispose();
-            _hurry = null;
+            stopWaiting.Dispose();
+            _stopWaiting = null;
             _services.Metrics.Handshake(tls is not null);
             if (tls is null)
             {
@@ -409,8 +409,8 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
                 _driver!.KeepAlive();
                 break;
             case DueNow.Rest when _awaited.Now == Waiting.ForInput:
-                _driver?.Rest();
-                _connection.Rest();
+                _driver?.ReleaseIdleBuffers();
+                _connection.ReleaseIdleBuffers();
                 _connection.Input.CancelPendingRead();
                 break;
             case DueNow.Rest:

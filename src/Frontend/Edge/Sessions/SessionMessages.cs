@@ -19,7 +19,7 @@ internal sealed class Signal : IDeadLetterSuppression
     public static readonly Signal Gone = new(nameof(Gone));
 
     /// <summary>The driver asked to be woken, for example because the selected IMAP folder changed.</summary>
-    public static readonly Signal News = new(nameof(News));
+    public static readonly Signal Wakeup = new(nameof(Wakeup));
 
     /// <summary>
     /// The node is draining. This is sent repeatedly, to disconnect clients once they have been idle.
@@ -37,4 +37,4 @@ internal sealed class Signal : IDeadLetterSuppression
 internal sealed record Serve(ClientConnection Connection, MailBinding Binding);
 
 /// <summary>Tells a session to send its final reply and close.</summary>
-internal sealed record SessionEnd(ConnectionEndReason Why) : IDeadLetterSuppression;
+internal sealed record SessionEnd(ConnectionEndReason Reason) : IDeadLetterSuppression;

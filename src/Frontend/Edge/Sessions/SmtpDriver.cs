@@ -59,15 +59,15 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     public long ProtocolErrors => session.ProtocolErrors;
 
-    public void Start(ConnectionSlot place, DateTimeOffset now)
+    public void Start(ConnectionSlot slot, DateTimeOffset now)
     {
-        if (place.Refusal is { } why)
+        if (slot.Refusal is { } why)
         {
             session.RefusedGreeting(ConnectionRefusals.ForSmtp(why), _effects.List);
         }
         else
         {
-            session.Start(now, _effects.List, place.IsOwing);
+            session.Start(now, _effects.List, slot.IsOwing);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         }
 
         session.IsShortOfResources = services.Resources.IsShort;
-        session.IsStoreAway = services.IsStoreAway;
+        session.IsStoreAway = services.IsStoreUnavailable;
         var known = _effects.List.Count;
         session.Line(line, now, _effects.List);
         _refusals.Note(_effects.List, known);
@@ -185,7 +185,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         return true;
     }
 
-    public void Rest()
+    public void ReleaseIdleBuffers()
     {
     }
 
@@ -264,7 +264,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 return new SmtpAnswer.Recipient(verdict);
             }
 
-            var isStranger = party is { Login: null, IsTrusted: false };
+            var isUnauthenticated = party is { Login: null, IsTrusted: false };
             TenantId? neighbour = null;
             if (party is { Login: { } user, IsTrusted: false } && await services.Recipients.Border
                 .IsCrossedAsync(user.Tenant, asked.Path, local.Expansion).ConfigureAwait(false))
@@ -272,11 +272,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 (neighbour, _sending!.ChangesTenant) = (user.Tenant, true);
             }
 
-            if (await services.Policy.ConcernsAsync(asked.Path, local, isStranger, neighbour).ConfigureAwait(false))
+            if (await services.Policy.ConcernsAsync(asked.Path, local, isUnauthenticated, neighbour)
+                .ConfigureAwait(false))
             {
                 _client ??= new(turns.Connection.Remote.Address);
                 verdict = await services.Policy.Recipients
-                    .CheckAsync(new(_client, session.Helo, asked.From, asked.Path, local, isStranger, neighbour))
+                    .CheckAsync(new(_client, session.Helo, asked.From, asked.Path, local, isUnauthenticated, neighbour))
                     .ConfigureAwait(false);
             }
 
@@ -316,7 +317,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         });
 
         // Mail from other servers keeps its header, which their signatures cover.
-        var isFromServer = IsFromStranger(transaction)
+        var isFromServer = IsFromUntrustedClient(transaction)
             && (binding.AuthservId is not null || binding.Session.Role == SmtpRole.Gateway);
         _submission = isFromServer ? null : new();
         IHeaderFilter? forged = binding.ResultsName is { } name ? new ForgedResults(name) : null;
@@ -326,7 +327,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 : new ChainedFilter(_submission, forged));
     }
 
-    private bool IsFromStranger(SmtpTransaction transaction) => transaction.User is null && !IsFromHost;
+    private bool IsFromUntrustedClient(SmtpTransaction transaction) => transaction.User is null && !IsFromHost;
 
     /// <summary>
     /// Returns whether the user's sender addresses must be checked. They need not be if the message can only end in
@@ -379,7 +380,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Mechanism = session.Mechanism,
             Invitation = _invitation,
             FindClientNameAsync = () => _clientName ??= services.ClientNames.FindAsync(turns.Connection.Remote.Address),
-            IsFromStranger = IsFromStranger(transaction),
+            IsFromUntrustedClient = IsFromUntrustedClient(transaction),
             IsFromHost = IsFromHost,
         };
         turns.AskForCommit(
@@ -412,7 +413,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private void Commit(BodySpool body, SmtpTransaction transaction, MailOrigin origin, JunkSorting? sorted = null)
     {
         var whole = services.Time.GetTimestamp();
-        var checks = binding.AuthservId is not null && IsFromStranger(transaction) ? MessageTraits.SenderChecked : 0;
+        var checks = binding.AuthservId is not null && IsFromUntrustedClient(transaction)
+            ? MessageTraits.SenderChecked : 0;
         var message = new AcceptedMessage(
             body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, transaction,
             body.Traits | checks | (_invitation?.Traits ?? MessageTraits.None),
@@ -445,25 +447,26 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Answer(new SmtpAnswer.Accepted(verdict, id) { Refusal = message.Refusal });
         });
 
-        ValueTask<AcceptVerdict> FinishAsync(CancellationToken hurry) =>
-            message.Chunks == 0 ? AcceptAsync(message, sorted, hurry) : SealAsync(hurry);
+        ValueTask<AcceptVerdict> FinishAsync(CancellationToken stopWaiting) =>
+            message.Chunks == 0 ? AcceptAsync(message, sorted, stopWaiting) : SealAsync(stopWaiting);
 
-        async ValueTask<AcceptVerdict> SealAsync(CancellationToken hurry)
+        async ValueTask<AcceptVerdict> SealAsync(CancellationToken stopWaiting)
         {
             var isStaged = await services.Bodies.FinishStagingAsync(message.Body, message.Head).ConfigureAwait(false);
 
             // A slow object store must not count as a slow commit, which makes the node reject connections.
             whole = services.Time.GetTimestamp();
-            return isStaged ? await AcceptAsync(message, sorted, hurry).ConfigureAwait(false)
+            return isStaged ? await AcceptAsync(message, sorted, stopWaiting).ConfigureAwait(false)
                 : AcceptVerdict.Unavailable;
         }
     }
 
     private ValueTask<AcceptVerdict> AcceptAsync(
-        AcceptedMessage message, JunkSorting? sorted, CancellationToken hurry) => sorted is null
-        ? AcceptAsync(message, hurry) : services.Policy.Delivery.AcceptAsync(message, sorted, AcceptAsync, hurry);
+        AcceptedMessage message, JunkSorting? sorted, CancellationToken stopWaiting) => sorted is null
+        ? AcceptAsync(message, stopWaiting)
+        : services.Policy.Delivery.AcceptAsync(message, sorted, AcceptAsync, stopWaiting);
 
-    private async ValueTask<AcceptVerdict> AcceptAsync(AcceptedMessage message, CancellationToken hurry)
+    private async ValueTask<AcceptVerdict> AcceptAsync(AcceptedMessage message, CancellationToken stopWaiting)
     {
         try
         {
@@ -473,7 +476,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 return AcceptVerdict.Unavailable;
             }
 
-            return await services.Acceptor.AcceptAsync(message, binding.MaxAcknowledgementDelay, hurry)
+            return await services.Acceptor.AcceptAsync(message, binding.MaxAcknowledgementDelay, stopWaiting)
                 .ConfigureAwait(false);
         }
         catch (StoreUnavailableException e)

@@ -50,7 +50,7 @@ internal sealed class IdleClock : IDisposable
         }
     }
 
-    public TimerWheel.Place Add(ITimed owner, long due)
+    public TimerWheel.Entry Add(ITimed owner, long due)
     {
         Touch();
         return _wheel.Add(owner, due);
@@ -64,7 +64,7 @@ internal sealed class IdleClock : IDisposable
     {
         foreach (var connection in Connections())
         {
-            connection.TellOfDrain();
+            connection.NotifyDrain();
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class IdleClock : IDisposable
     {
         foreach (var connection in Connections())
         {
-            connection.TellToEnd(why);
+            connection.RequestEnd(why);
         }
     }
 

@@ -14,7 +14,7 @@ internal static class ProcessHeaps
     /// <summary>
     /// The largest managed heap to compact under load. The pause must be far shorter than a cluster lease.
     /// </summary>
-    private const long CompactedOctetsMost = 256 * 1024 * 1024;
+    private const long CompactedOctetsMax = 256 * 1024 * 1024;
 
     /// <summary>
     /// Limits malloc to one arena per four cores. Call it before the first connection. By default glibc creates up to
@@ -34,7 +34,7 @@ internal static class ProcessHeaps
     /// <summary>Releases memory while clients are being served. A large managed heap is left to the runtime.</summary>
     public static void ReleaseUnderLoad()
     {
-        if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMost)
+        if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMax)
         {
             Release();
         }

@@ -22,8 +22,8 @@ internal sealed class TimerWheel
     private const int SlotCount = 1024;
 
     private readonly Lock _gate = new();
-    private readonly Place?[] _slots = new Place?[SlotCount];
-    private readonly List<Place> _due = [];
+    private readonly Entry?[] _slots = new Entry?[SlotCount];
+    private readonly List<Entry> _due = [];
     private readonly long _tick;
     private long _turned;
 
@@ -34,16 +34,16 @@ internal sealed class TimerWheel
     public int Count { get; private set; }
 
     /// <param name="due">The time of the first call to the owner.</param>
-    public Place Add(ITimed owner, long due)
+    public Entry Add(ITimed owner, long due)
     {
-        var place = new Place(this, owner);
+        var entry = new Entry(this, owner);
         lock (_gate)
         {
             Count++;
-            Link(place, due);
+            Link(entry, due);
         }
 
-        return place;
+        return entry;
     }
 
     /// <summary>Calls the owners whose deadlines have passed, on this thread. Calls must not overlap.</summary>
@@ -61,15 +61,15 @@ internal sealed class TimerWheel
             _turned = to;
         }
 
-        foreach (var place in _due)
+        foreach (var entry in _due)
         {
             // Call outside the lock, because the owner may remove its entry.
-            var next = place.Owner.Due(now);
+            var next = entry.Owner.Due(now);
             lock (_gate)
             {
-                if (!place.IsOff && !place.IsLinked)
+                if (!entry.IsOff && !entry.IsLinked)
                 {
-                    Link(place, Math.Min(next, place.Wanted));
+                    Link(entry, Math.Min(next, entry.Wanted));
                 }
             }
         }
@@ -88,81 +88,81 @@ internal sealed class TimerWheel
             var owners = new List<ITimed>(Count);
             foreach (var first in _slots)
             {
-                for (var place = first; place is not null; place = place.Next)
+                for (var entry = first; entry is not null; entry = entry.Next)
                 {
-                    owners.Add(place.Owner);
+                    owners.Add(entry.Owner);
                 }
             }
 
             // Include the owners that are being called right now, which are not in any slot.
-            owners.AddRange(_due.Where(place => !place.IsLinked && !place.IsOff).Select(place => place.Owner));
+            owners.AddRange(_due.Where(entry => !entry.IsLinked && !entry.IsOff).Select(entry => entry.Owner));
             return [.. owners];
         }
     }
 
-    private void Collect(ref Place? slot, long now)
+    private void Collect(ref Entry? slot, long now)
     {
-        for (var place = slot; place is not null;)
+        for (var entry = slot; entry is not null;)
         {
-            var next = place.Next;
-            if (place.Due <= now)
+            var next = entry.Next;
+            if (entry.Due <= now)
             {
-                Unlink(place);
-                place.Due = place.Wanted = Never;
-                _due.Add(place);
+                Unlink(entry);
+                entry.Due = entry.Wanted = Never;
+                _due.Add(entry);
             }
 
-            place = next;
+            entry = next;
         }
     }
 
-    private void Link(Place place, long due)
+    private void Link(Entry entry, long due)
     {
-        place.Due = due;
+        entry.Due = due;
         // Use the first slot at or after the deadline, but never the slot that was just processed.
         var tick = due == Never ? _turned : Math.Max((due + _tick - 1) / _tick, _turned + 1);
         ref var slot = ref _slots[tick % SlotCount];
-        place.Slot = (int)(tick % SlotCount);
-        place.Previous = null;
-        place.Next = slot;
+        entry.Slot = (int)(tick % SlotCount);
+        entry.Previous = null;
+        entry.Next = slot;
         if (slot is not null)
         {
-            slot.Previous = place;
+            slot.Previous = entry;
         }
 
-        slot = place;
+        slot = entry;
     }
 
-    private void Unlink(Place place)
+    private void Unlink(Entry entry)
     {
-        if (place.Previous is null)
+        if (entry.Previous is null)
         {
-            _slots[place.Slot] = place.Next;
+            _slots[entry.Slot] = entry.Next;
         }
         else
         {
-            place.Previous.Next = place.Next;
+            entry.Previous.Next = entry.Next;
         }
 
-        if (place.Next is not null)
+        if (entry.Next is not null)
         {
-            place.Next.Previous = place.Previous;
+            entry.Next.Previous = entry.Previous;
         }
 
-        place.Previous = place.Next = null;
-        place.Slot = -1;
+        entry.Previous = entry.Next = null;
+        entry.Slot = -1;
     }
 
     /// <summary>One owner's entry. Its methods may be called on any thread.</summary>
-    internal sealed class Place(TimerWheel wheel, ITimed owner)
+    internal sealed class Entry(TimerWheel wheel, ITimed owner)
     {
         private long _due;
 
         public ITimed Owner => owner;
 
-        public Place? Previous { get; set; }
+        public Entry? Previous { get; set; }
 
-        public Place? Next { get; set; }
+        public Entry? Next { get; set; }
 
         public int Slot { get; set; } = -1;
 

@@ -36,7 +36,7 @@ internal static class Copy
         else
         {
             ImmutableArray<FolderMessage> messages =
-                [.. selection.Find(set, isUid).Select(place => selection.View[place])];
+                [.. selection.Find(set, isUid).Select(index => selection.View[index])];
             Folders.Find(session, name, folder => Put(session, messages, folder.Id, isMove, attempt: 1), "TRYCREATE");
         }
     }
@@ -49,9 +49,9 @@ internal static class Copy
     {
         foreach (var message in named)
         {
-            if (view.IndexOf(message.Uid) is >= 0 and var place && view[place].Number == message.Number)
+            if (view.IndexOf(message.Uid) is >= 0 and var index && view[index].Number == message.Number)
             {
-                yield return view[place];
+                yield return view[index];
             }
             else if (!isMove)
             {
@@ -90,7 +90,7 @@ internal static class Copy
                 session.Output.Say($"* OK [{code}] Moved\r\n");
             }
 
-            if (isMove && changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
+            if (isMove && changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMax)
             {
                 Put(session, named, to, isMove, attempt + 1);
             }

@@ -13,7 +13,7 @@ internal static class Create
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
         string? use = null;
-        if (!arguments.TryTakeFolder(session.IsUtf8, out var said)
+        if (!arguments.TryTakeFolder(session.IsUtf8, out var text)
             || (arguments.TryTakeSpace() && !TryTakeUse(ref arguments, out use)) || !arguments.IsAtEnd)
         {
             session.Bad("CREATE expects a mailbox name and an optional USE list");
@@ -26,7 +26,7 @@ internal static class Create
             return;
         }
 
-        var name = FolderName.Normalize(said?.TrimEnd(FolderName.Separator) ?? "");
+        var name = FolderName.Normalize(text?.TrimEnd(FolderName.Separator) ?? "");
         if (!FolderName.IsValid(name))
         {
             session.No("CANNOT", "Invalid mailbox name");

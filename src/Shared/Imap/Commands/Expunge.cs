@@ -16,7 +16,7 @@ internal static class Expunge
     /// The retry limit for conflicts with sessions that remove the same messages. Each conflict means that another
     /// session made progress, so a client sees an error only under heavy contention.
     /// </summary>
-    public const int AttemptsMost = 20;
+    public const int AttemptsMax = 20;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
@@ -69,7 +69,7 @@ internal static class Expunge
                 {
                     then();
                 }
-                else if (changed.Outcome == ChangeOutcome.Conflict && attempt < AttemptsMost)
+                else if (changed.Outcome == ChangeOutcome.Conflict && attempt < AttemptsMax)
                 {
                     Remove(session, only, then, attempt + 1);
                 }
@@ -92,7 +92,7 @@ internal static class Expunge
 
     private static ImmutableArray<FolderMessage> Deleted(FolderView view, SequenceSet? only)
     {
-        var messages = only is null ? view.Messages() : only.Find(view, isUid: true).Select(place => view[place]);
+        var messages = only is null ? view.Messages() : only.Find(view, isUid: true).Select(index => view[index]);
         return [.. messages.Where(static message => message.IsDeleted)];
     }
 }

@@ -14,7 +14,7 @@ internal static class Fetch
         };
 
     /// <summary>Clients ask for the MIME header of every part of a message in one command.</summary>
-    private const int SectionsMost = 1000;
+    private const int SectionsMax = 1000;
 
     /// <summary>
     /// The size limit of the item list in bytes. It is lower than the line limit because each response repeats the
@@ -27,7 +27,7 @@ internal static class Fetch
     {
         var view = session.Selection!.View;
         var fetch = EffectOf(
-            session, run.Plan, [.. run.Uids.Select(view.IndexOf).Where(static place => place >= 0)]);
+            session, run.Plan, [.. run.Uids.Select(view.IndexOf).Where(static index => index >= 0)]);
         session.Ask(fetch, fetched =>
         {
             for (var i = 0; i < run.Tags.Length; i++)
@@ -53,7 +53,7 @@ internal static class Fetch
     {
         var reader = new FetchReader();
         if (!arguments.TryTakeSet(out var set) || !arguments.TryTakeSpace() || arguments.Rest.Length > ItemOctetsMax
-            || !reader.TryRead(ref arguments, SectionsMost) || !arguments.IsAtEnd)
+            || !reader.TryRead(ref arguments, SectionsMax) || !arguments.IsAtEnd)
         {
             session.Bad("FETCH expects a message set and a list of data items");
             return;
@@ -79,67 +79,67 @@ internal static class Fetch
             Resync.UseModSeqs(session);
         }
 
-        ImmutableArray<int> places =
+        ImmutableArray<int> indexes =
         [
             .. selection.Find(set, isUid)
-                .Where(place => plan.ChangedSince is not { } since || view[place].ModSeq.Value > since.Value),
+                .Where(index => plan.ChangedSince is not { } since || view[index].ModSeq.Value > since.Value),
         ];
         if (plan.WithRemoved)
         {
             session.Ask(new ImapEffect.FindRemoved(view.Folder, plan.ChangedSince!.Value), removed =>
             {
-                Resync.TellRemoved(session, view, removed, set == SequenceSet.Saved ? selection.SavedUids : set);
-                See(session, plan, places);
+                Resync.SendVanished(session, view, removed, set == SequenceSet.Saved ? selection.SavedUids : set);
+                See(session, plan, indexes);
             });
             return;
         }
 
-        See(session, plan, places);
+        See(session, plan, indexes);
     }
 
     /// <summary>Sets \Seen unless the client uses PEEK, and then sends the messages with their new flags.</summary>
-    private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> places)
+    private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> indexes)
     {
         var selection = session.Selection!;
         ImmutableArray<MessageNumber> unseen = plan.SetsSeen && !selection.IsReadOnly
-            ? [.. places.Select(place => selection.View[place]).Where(static message => !message.IsSeen)
+            ? [.. indexes.Select(index => selection.View[index]).Where(static message => !message.IsSeen)
                 .Select(static message => message.Number)]
             : [];
         if (unseen.IsEmpty)
         {
-            Send(session, plan, places);
+            Send(session, plan, indexes);
             return;
         }
 
         // If the flags cannot be written, the messages are still sent.
-        var sendUnchanged = () => Send(session, plan, places);
+        var sendUnchanged = () => Send(session, plan, indexes);
         var seen = new FlagChange(MessageAttributes.None, MessageAttributes.Seen, false, [], []);
         session.Ask(
             new ImapEffect.Change(new MailboxChange.SetFlags(selection.View.Folder, unseen, seen, null)),
             changed => session.Ask(
-                new ImapEffect.Refresh(changed.ModSeq), opened => SendWithFlags(session, plan, places, opened),
+                new ImapEffect.Refresh(changed.ModSeq), opened => SendWithFlags(session, plan, indexes, opened),
                 sendUnchanged),
             sendUnchanged);
     }
 
     private static void SendWithFlags(
-        ImapSession session, FetchPlan plan, ImmutableArray<int> places, OpenedFolder opened)
+        ImapSession session, FetchPlan plan, ImmutableArray<int> indexes, OpenedFolder opened)
     {
         var view = session.Selection!.View;
         if (session.TryAdvance(
-            opened, ImapUpdates.WithoutRemovals, message => places.BinarySearch(view.IndexOf(message.Uid)) >= 0))
+            opened, ImapUpdates.WithoutRemovals, message => indexes.BinarySearch(view.IndexOf(message.Uid)) >= 0))
         {
             // With CONDSTORE, changed flags must be sent with UID and MODSEQ (RFC 7162 §3.1).
             var items = FetchItems.Attributes | (session.IsCondStore ? FetchItems.Uid | FetchItems.ModSeq : 0);
-            Send(session, plan with { Items = plan.Items | items }, places);
+            Send(session, plan with { Items = plan.Items | items }, indexes);
         }
     }
 
-    private static void Send(ImapSession session, FetchPlan plan, ImmutableArray<int> places) =>
-        session.Ask(EffectOf(session, plan, places), fetched => Reply(session, fetched, isLast: true));
+    private static void Send(ImapSession session, FetchPlan plan, ImmutableArray<int> indexes) =>
+        session.Ask(EffectOf(session, plan, indexes), fetched => Reply(session, fetched, isLast: true));
 
-    private static ImapEffect.Fetch EffectOf(ImapSession session, FetchPlan plan, ImmutableArray<int> places) => new(
-        plan, session.Selection!.View, session.Selection.Recent, places, session.IsUtf8, session.IsRevision2);
+    private static ImapEffect.Fetch EffectOf(ImapSession session, FetchPlan plan, ImmutableArray<int> indexes) => new(
+        plan, session.Selection!.View, session.Selection.Recent, indexes, session.IsUtf8, session.IsRevision2);
 
     /// <param name="isLast">No other command is in progress, so untagged updates may precede the reply.</param>
     private static void Reply(ImapSession session, Fetched fetched, bool isLast)

@@ -4,7 +4,7 @@ namespace MailCluster.Shared.Imap.Commands;
 internal static class Id
 {
     /// <summary>The limit for field-value pairs in RFC 2971 §3.3.</summary>
-    private const int PairsMost = 30;
+    private const int PairsMax = 30;
 
     public static readonly ImapCommandSpec Spec = new("ID", ImapStates.Any, ImapUpdates.None, Execute);
 
@@ -33,7 +33,7 @@ internal static class Id
             return false;
         }
 
-        for (var i = 0; i <= PairsMost * 2; i++)
+        for (var i = 0; i <= PairsMax * 2; i++)
         {
             _ = arguments.TryTakeSpace();
             if (arguments.TryTake((byte)')'))

@@ -34,18 +34,19 @@ internal static class Idle
             session.Output.Say("* OK Still here\r\n");
         }
 
-        TellNews(session);
+        SendUpdates(session);
     }
 
     /// <summary>
     /// Reports the folder's changes. If the read fails, the open folder wakes the session again later.
     /// </summary>
-    private static void TellNews(ImapSession session)
+    private static void SendUpdates(ImapSession session)
     {
         if (session.Selection is not null)
         {
             session.Ask(
-                new ImapEffect.Refresh(default), opened => session.TakeNews(opened, ImapUpdates.All), static () => { });
+                new ImapEffect.Refresh(default), opened => session.ReportUpdates(opened, ImapUpdates.All),
+                static () => { });
         }
     }
 
@@ -60,6 +61,6 @@ internal static class Idle
         session.Output.Say("+ Waiting for changes\r\n");
         session.Emit(new ImapEffect.Watch(IsOn: true));
         session.Enter(ImapStates.Idle);
-        TellNews(session);
+        SendUpdates(session);
     }
 }

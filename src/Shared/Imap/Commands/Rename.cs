@@ -14,13 +14,13 @@ internal static class Rename
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
         if (!arguments.TryTakeFolder(session.IsUtf8, out var from) || !arguments.TryTakeSpace()
-            || !arguments.TryTakeFolder(session.IsUtf8, out var said) || !arguments.IsAtEnd)
+            || !arguments.TryTakeFolder(session.IsUtf8, out var text) || !arguments.IsAtEnd)
         {
             session.Bad("RENAME expects two mailbox names");
             return;
         }
 
-        var to = FolderName.Normalize(said?.TrimEnd(FolderName.Separator) ?? "");
+        var to = FolderName.Normalize(text?.TrimEnd(FolderName.Separator) ?? "");
         if (from is null || !FolderName.IsValid(to))
         {
             session.No("CANNOT", "Invalid mailbox name");
@@ -90,14 +90,14 @@ internal static class Rename
                 return;
             }
 
-            ImmutableArray<FolderMessage> messages = [.. Enumerable.Range(0, view.Count).Select(place => view[place])];
+            ImmutableArray<FolderMessage> messages = [.. Enumerable.Range(0, view.Count).Select(index => view[index])];
             session.Ask(new ImapEffect.Change(Copy.Moving(messages, view, to)), changed =>
             {
                 if (changed.Outcome == ChangeOutcome.Done)
                 {
                     session.Ok("RENAME completed");
                 }
-                else if (changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMost)
+                else if (changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMax)
                 {
                     // Another session has removed one of the messages, so try again.
                     EmptyInbox(session, to, attempt + 1);

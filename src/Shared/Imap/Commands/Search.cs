@@ -63,22 +63,22 @@ internal static class Search
         session.Ask(new ImapEffect.Search(keys, view), found =>
         {
             var chosen = Chosen(results, found.Places);
-            var modSeq = asksModSeq && !chosen.IsEmpty ? chosen.Max(place => view[place].ModSeq.Value) : 0;
+            var modSeq = asksModSeq && !chosen.IsEmpty ? chosen.Max(index => view[index].ModSeq.Value) : 0;
             uint[] numbers =
-                [.. found.Places.Select(place => isUid ? view[place].Uid.Value : (uint)place + 1)];
+                [.. found.Places.Select(index => isUid ? view[index].Uid.Value : (uint)index + 1)];
             if ((results & Results.Save) != 0)
             {
-                selection.SavedUids = new([.. chosen.Select(place => (view[place].Uid.Value, view[place].Uid.Value))]);
+                selection.SavedUids = new([.. chosen.Select(index => (view[index].Uid.Value, view[index].Uid.Value))]);
             }
 
             if (results == Results.None && !session.IsRevision2)
             {
-                Say(session, numbers, modSeq);
+                WriteResults(session, numbers, modSeq);
             }
             else if (results != Results.Save)
             {
                 results = results == Results.None ? Results.All : results;
-                Say(session, numbers, modSeq, results, $"(TAG \"{tag}\"){(isUid ? " UID" : "")}");
+                WriteResults(session, numbers, modSeq, results, $"(TAG \"{tag}\"){(isUid ? " UID" : "")}");
             }
 
             session.Ok("SEARCH completed");
@@ -155,14 +155,14 @@ internal static class Search
     /// Returns the messages that count for SAVE (RFC 5182 §2.4) and for the highest MODSEQ (RFC 4731 §3.2). If only MIN
     /// or MAX is requested, only those messages count.
     /// </summary>
-    private static ImmutableArray<int> Chosen(Results results, ImmutableArray<int> places) =>
-        places.Length < 2 || (results & (Results.All | Results.Count)) != 0 ? places
+    private static ImmutableArray<int> Chosen(Results results, ImmutableArray<int> indexes) =>
+        indexes.Length < 2 || (results & (Results.All | Results.Count)) != 0 ? indexes
             : (results & (Results.Min | Results.Max)) switch
             {
-                Results.Min => places[..1],
-                Results.Max => places[^1..],
-                Results.Min | Results.Max => [places[0], places[^1]],
-                _ => places,
+                Results.Min => indexes[..1],
+                Results.Max => indexes[^1..],
+                Results.Min | Results.Max => [indexes[0], indexes[^1]],
+                _ => indexes,
             };
 
     private static bool TryTakeResults(ref ImapArguments arguments, out Results results)
@@ -201,7 +201,7 @@ internal static class Search
         return arguments.TryTakeSpace();
     }
 
-    private static void Say(ImapSession session, uint[] numbers, long modSeq)
+    private static void WriteResults(ImapSession session, uint[] numbers, long modSeq)
     {
         session.Output.Say("* SEARCH");
         foreach (var number in numbers)
@@ -213,7 +213,7 @@ internal static class Search
         session.Output.Say(modSeq > 0 ? $" (MODSEQ {modSeq})\r\n" : "\r\n");
     }
 
-    private static void Say(ImapSession session, uint[] numbers, long modSeq, Results results, string head)
+    private static void WriteResults(ImapSession session, uint[] numbers, long modSeq, Results results, string head)
     {
         var output = session.Output;
         output.Say("* ESEARCH " + head);

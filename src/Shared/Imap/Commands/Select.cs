@@ -50,7 +50,7 @@ internal static class Select
 
                 if (resync is not null && resync.UidValidity == view.UidValidity)
                 {
-                    resync.Tell(session, () => End(session, folder, isReadOnly));
+                    resync.SendChanges(session, () => End(session, folder, isReadOnly));
                     return;
                 }
 

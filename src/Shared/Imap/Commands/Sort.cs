@@ -35,14 +35,14 @@ internal static class Sort
         session.Ask(new ImapEffect.Sort(keys, view, order), found =>
         {
             session.Output.Say("* SORT");
-            foreach (var place in found.Places)
+            foreach (var index in found.Places)
             {
-                session.Output.Say($" {(isUid ? view[place].Uid.Value : (uint)place + 1)}");
+                session.Output.Say($" {(isUid ? view[index].Uid.Value : (uint)index + 1)}");
             }
 
             // If the search used MODSEQ, the response includes the highest one (RFC 7162 §3.1.9).
             session.Output.Say(asksModSeq && !found.Places.IsEmpty
-                ? $" (MODSEQ {found.Places.Max(place => view[place].ModSeq.Value)})\r\n" : "\r\n");
+                ? $" (MODSEQ {found.Places.Max(index => view[index].ModSeq.Value)})\r\n" : "\r\n");
             session.Ok("SORT completed");
         });
     }

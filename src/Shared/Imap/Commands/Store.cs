@@ -50,7 +50,7 @@ internal static class Store
         }
 
         ImmutableArray<FolderMessage> messages =
-            [.. selection.Find(set, isUid).Select(place => selection.View[place])];
+            [.. selection.Find(set, isUid).Select(index => selection.View[index])];
         if (messages.IsEmpty)
         {
             session.Ok("STORE completed");
@@ -93,8 +93,8 @@ internal static class Store
     {
         var keywords = change.KeywordsIn(view.Keywords);
         return change.KeywordsAdded.All(name => view.Keywords.Contains(name, StringComparer.OrdinalIgnoreCase))
-            && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var place
-                && IsAsExpected(view[place], view[place], change, keywords));
+            && messages.All(message => view.IndexOf(message.Uid) is >= 0 and var index
+                && IsAsExpected(view[index], view[index], change, keywords));
     }
 
     private static void Commit(
@@ -120,14 +120,14 @@ internal static class Store
     {
         if (opened.View is not { } after)
         {
-            _ = session.TakeNews(opened, ImapUpdates.All);
+            _ = session.ReportUpdates(opened, ImapUpdates.All);
             return;
         }
 
         var asked = before.ToDictionary(static message => message.Uid);
         var failed = store.UnchangedSince is { } since
-            ? before.Where(message => after.IndexOf(message.Uid) is >= 0 and var place
-                && !own.Contains(after[place].ModSeq) && after[place].ModSeq.Value > since.Value).ToArray()
+            ? before.Where(message => after.IndexOf(message.Uid) is >= 0 and var index
+                && !own.Contains(after[index].ModSeq) && after[index].ModSeq.Value > since.Value).ToArray()
             : [];
         var refused = failed.Select(static message => message.Uid).ToHashSet();
         var selection = session.Selection!;
@@ -142,9 +142,9 @@ internal static class Store
         {
             foreach (var message in before)
             {
-                if (selection.View.IndexOf(message.Uid) is >= 0 and var place && !refused.Contains(message.Uid))
+                if (selection.View.IndexOf(message.Uid) is >= 0 and var index && !refused.Contains(message.Uid))
                 {
-                    ImapResponses.Changed(session.Output, selection, place, session.IsCondStore);
+                    ImapResponses.Changed(session.Output, selection, index, session.IsCondStore);
                 }
             }
         }

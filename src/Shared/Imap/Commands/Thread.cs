@@ -11,7 +11,7 @@ internal static class Thread
         };
 
     /// <summary>The maximum nesting of branches in a response. Deeper branches are omitted.</summary>
-    private const int DepthMost = 1000;
+    private const int DepthMax = 1000;
 
     private static void Execute(ImapSession session, ref ImapArguments arguments) =>
         Execute(session, ref arguments, isUid: false);
@@ -40,7 +40,7 @@ internal static class Thread
             foreach (var root in threads.Roots)
             {
                 session.Output.Say("(");
-                Write(session, root, 0, place => isUid ? view[place].Uid.Value : (uint)place + 1);
+                Write(session, root, 0, index => isUid ? view[index].Uid.Value : (uint)index + 1);
                 session.Output.Say(")");
             }
 
@@ -58,9 +58,9 @@ internal static class Thread
         var before = "";
         while (true)
         {
-            if (node.Place is { } place)
+            if (node.Place is { } index)
             {
-                session.Output.Say($"{before}{number(place)}");
+                session.Output.Say($"{before}{number(index)}");
                 before = " ";
             }
 
@@ -73,7 +73,7 @@ internal static class Thread
         }
 
         session.Output.Say(node.Children.IsEmpty ? "" : before);
-        foreach (var child in depth < DepthMost ? node.Children : [])
+        foreach (var child in depth < DepthMax ? node.Children : [])
         {
             session.Output.Say("(");
             Write(session, child, depth + 1, number);

@@ -88,9 +88,9 @@ public sealed class FolderBook(
     /// <summary>Adds to the size of a folder. A negative value reduces it.</summary>
     public void Grow(FolderId folder, long octets)
     {
-        if (Find(folder) is { } place && folder != FolderId.Inbox)
+        if (Find(folder) is { } target && folder != FolderId.Inbox)
         {
-            place.Octets += octets;
+            target.Octets += octets;
             OtherOctets += octets;
         }
     }

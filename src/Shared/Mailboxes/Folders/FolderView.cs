@@ -9,7 +9,7 @@ namespace MailCluster.Shared.Mailboxes.Folders;
 public sealed class FolderView
 {
     /// <summary>The number of messages per block. A change copies only the blocks that it affects.</summary>
-    internal const int BlockMost = 256;
+    internal const int BlockMax = 256;
 
     private readonly ImmutableArray<FolderMessage[]> _blocks;
 
@@ -121,21 +121,21 @@ public sealed class FolderView
     /// <summary>Returns the ascending indexes of the messages with a higher MODSEQ.</summary>
     public List<int> ChangedSince(ModSeq since)
     {
-        var (places, place) = (new List<int>(), 0);
+        var (indexes, index) = (new List<int>(), 0);
         foreach (var block in _blocks)
         {
             foreach (ref readonly var message in block.AsSpan())
             {
                 if (message.ModSeq.Value > since.Value)
                 {
-                    places.Add(place);
+                    indexes.Add(index);
                 }
 
-                place++;
+                index++;
             }
         }
 
-        return places;
+        return indexes;
     }
 
     /// <summary>Computes the counts that STATUS reports.</summary>
@@ -195,7 +195,7 @@ public sealed class FolderView
         var highest = new ModSeq(Math.Max(HighestModSeq.Value, delta.HighestModSeq.Value));
         var next = new Uid(Math.Max(UidNext.Value, delta.UidNext.Value));
         var all = blocks.DrainToImmutable();
-        return all.Length > 4 + (4 * all.Sum(static block => block.Length) / BlockMost)
+        return all.Length > 4 + (4 * all.Sum(static block => block.Length) / BlockMax)
             ? new(Folder, UidValidity, next, highest, delta.Keywords, [.. all.SelectMany(static block => block)])
             : new(Folder, UidValidity, next, highest, delta.Keywords, all);
     }
@@ -204,7 +204,7 @@ public sealed class FolderView
     public FolderDifference Since(FolderView before)
     {
         var difference = new FolderDifference();
-        var (old, now) = (new Place(before), new Place(this));
+        var (old, now) = (new Cursor(before), new Cursor(this));
         while (!old.IsAtEnd && !now.IsAtEnd)
         {
             if (old.IsBlockOf(now))
@@ -248,10 +248,10 @@ public sealed class FolderView
 
     private static ImmutableArray<FolderMessage[]> Cut(ReadOnlySpan<FolderMessage> messages)
     {
-        var blocks = ImmutableArray.CreateBuilder<FolderMessage[]>((messages.Length / BlockMost) + 1);
-        for (; !messages.IsEmpty; messages = messages[Math.Min(BlockMost, messages.Length)..])
+        var blocks = ImmutableArray.CreateBuilder<FolderMessage[]>((messages.Length / BlockMax) + 1);
+        for (; !messages.IsEmpty; messages = messages[Math.Min(BlockMax, messages.Length)..])
         {
-            blocks.Add(messages[..Math.Min(BlockMost, messages.Length)].ToArray());
+            blocks.Add(messages[..Math.Min(BlockMax, messages.Length)].ToArray());
         }
 
         return blocks.DrainToImmutable();
@@ -280,9 +280,9 @@ public sealed class FolderView
 
     private static void Append(ImmutableArray<FolderMessage[]>.Builder blocks, FolderMessage[] added)
     {
-        if (added.Length > 0 && blocks.Count > 0 && blocks[^1].Length < BlockMost)
+        if (added.Length > 0 && blocks.Count > 0 && blocks[^1].Length < BlockMax)
         {
-            var room = Math.Min(BlockMost - blocks[^1].Length, added.Length);
+            var room = Math.Min(BlockMax - blocks[^1].Length, added.Length);
             blocks[^1] = [.. blocks[^1], .. added[..room]];
             added = added[room..];
         }
@@ -291,7 +291,7 @@ public sealed class FolderView
     }
 
     /// <summary>A cursor over a view that can skip whole blocks.</summary>
-    private struct Place(FolderView view)
+    private struct Cursor(FolderView view)
     {
         private int _block;
         private int _offset;
@@ -302,7 +302,7 @@ public sealed class FolderView
 
         public readonly ref readonly FolderMessage Message => ref view._blocks[_block][_offset];
 
-        public readonly bool IsBlockOf(in Place other) =>
+        public readonly bool IsBlockOf(in Cursor other) =>
             _offset == 0 && other._offset == 0 && ReferenceEquals(view._blocks[_block], other.Block);
 
         private readonly FolderMessage[] Block => view._blocks[_block];

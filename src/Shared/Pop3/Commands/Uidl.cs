@@ -23,8 +23,8 @@ internal static class Uidl
         }
         else if (session.TryFindOnly(arguments, effects, out var index))
         {
-            var foreign = session.Maildrop.ForeignUniqueIdOf(index);
-            if (foreign.IsEmpty)
+            var importedId = session.Maildrop.ForeignUniqueIdOf(index);
+            if (importedId.IsEmpty)
             {
                 session.ReplyNumbers(index + 1, session.Maildrop.Snapshot.Messages[index].Number.Value, effects);
             }
@@ -32,7 +32,7 @@ internal static class Uidl
             {
                 var number = (index + 1).ToString(CultureInfo.InvariantCulture);
                 effects.Add(new Pop3Effect.Reply(
-                    new Pop3Reply(true, $"{number} {Encoding.ASCII.GetString(foreign)}")));
+                    new Pop3Reply(true, $"{number} {Encoding.ASCII.GetString(importedId)}")));
             }
         }
     }

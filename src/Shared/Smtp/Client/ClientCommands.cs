@@ -127,10 +127,10 @@ internal static class ClientCommands
         public void AddNotify(NotifyOn notify)
         {
             var separator = " NOTIFY="u8;
-            AddWish(notify, NotifyOn.Never, "NEVER"u8, ref separator);
-            AddWish(notify, NotifyOn.Success, "SUCCESS"u8, ref separator);
-            AddWish(notify, NotifyOn.Failure, "FAILURE"u8, ref separator);
-            AddWish(notify, NotifyOn.Delay, "DELAY"u8, ref separator);
+            AddNotifyKeyword(notify, NotifyOn.Never, "NEVER"u8, ref separator);
+            AddNotifyKeyword(notify, NotifyOn.Success, "SUCCESS"u8, ref separator);
+            AddNotifyKeyword(notify, NotifyOn.Failure, "FAILURE"u8, ref separator);
+            AddNotifyKeyword(notify, NotifyOn.Delay, "DELAY"u8, ref separator);
         }
 
         /// <summary>Appends xtext (RFC 3461 §4), escaping special bytes as "+" and two upper-case hex digits.</summary>
@@ -183,10 +183,10 @@ internal static class ClientCommands
             }
         }
 
-        private void AddWish(
-            NotifyOn notify, NotifyOn wish, ReadOnlySpan<byte> word, scoped ref ReadOnlySpan<byte> separator)
+        private void AddNotifyKeyword(
+            NotifyOn notify, NotifyOn flag, ReadOnlySpan<byte> word, scoped ref ReadOnlySpan<byte> separator)
         {
-            if ((notify & wish) != 0)
+            if ((notify & flag) != 0)
             {
                 Add(separator);
                 Add(word);

@@ -200,7 +200,7 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
     /// Whether a reply to RCPT means that the transaction has enough recipients: status X.5.3, or 452 or the older 552
     /// (RFC 5321 §4.5.3.1.10). A full mailbox has those codes too, but a status of X.2.X.
     /// </summary>
-    internal static bool SaysTooManyRecipients(int code, string status) =>
+    internal static bool IsTooManyRecipients(int code, string status) =>
         status is "4.5.3" or "5.5.3" || (code is 452 or 552 && status is not [_, '.', '2', '.', ..]);
 
     private static ClientFate FateOf(int code) => code switch
@@ -257,7 +257,7 @@ public sealed class ClientTransaction(ClientEnvelope envelope, HostAbilities hos
         else
         {
             var said = reply.Keep();
-            var isTooMany = _accepted > 0 && SaysTooManyRecipients(said.Code, said.Status);
+            var isTooMany = _accepted > 0 && IsTooManyRecipients(said.Code, said.Status);
             _answers[_next] = new ClientAnswer(isTooMany ? ClientFate.Deferred : FateOf(reply.Code), said);
         }
 

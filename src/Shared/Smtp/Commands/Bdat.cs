@@ -95,7 +95,7 @@ internal static class Bdat
             throw new UnreachableException();
         }
 
-        context.TellChunkRefusal();
+        context.ReportChunkRefusal();
     }
 
     private static void Received(SmtpContext context, SmtpAnswer answer)

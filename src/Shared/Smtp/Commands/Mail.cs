@@ -57,7 +57,7 @@ internal static class Mail
             return;
         }
 
-        if (context.IsStoreAway)
+        if (context.IsStoreUnavailable)
         {
             context.Refuse(SmtpReplies.StoreUnavailable);
             return;

@@ -49,7 +49,7 @@ internal static class Rcpt
             return;
         }
 
-        if (context.IsStoreAway)
+        if (context.IsStoreUnavailable)
         {
             // Even if the recipient is cached, the message could not be stored now.
             context.Refuse(SmtpReplies.StoreUnavailable);

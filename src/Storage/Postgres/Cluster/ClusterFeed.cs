@@ -60,9 +60,9 @@ internal sealed class ClusterFeed : IAsyncDisposable
 
     private async Task<NpgsqlConnection> ConnectAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        patience.CancelAfter(_silence);
-        return await _source.OpenAsync(patience.Token).ConfigureAwait(false);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        timeout.CancelAfter(_silence);
+        return await _source.OpenAsync(timeout.Token).ConfigureAwait(false);
     }
 
     private async Task ListenAsync()
@@ -72,10 +72,10 @@ internal sealed class ClusterFeed : IAsyncDisposable
         while (true)
         {
             // LISTEN is repeated in every round because it also detects a silently dead connection.
-            using (var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))
+            using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))
             {
-                patience.CancelAfter(_silence);
-                _ = await Sql.RunAsync(connection, $"LISTEN {ClusterSql.Channel}", patience.Token)
+                timeout.CancelAfter(_silence);
+                _ = await Sql.RunAsync(connection, $"LISTEN {ClusterSql.Channel}", timeout.Token)
                     .ConfigureAwait(false);
             }
 

@@ -205,10 +205,10 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     }
 
     private static DatabaseSource Source(
-        PostgresDatabase database, string use, int connections, TimeSpan patience)
+        PostgresDatabase database, string use, int connections, TimeSpan timeout)
     {
         // The server times out too, so that the work of a lost connection does not keep running.
-        var milliseconds = ((long)patience.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+        var milliseconds = ((long)timeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
         return database.CreateSource(
             $"{ApplicationName}/{use}",
             settings =>
@@ -217,8 +217,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
                 settings.MinPoolSize = 0;
                 settings.ConnectionIdleLifetime = 60;
                 settings.MaxAutoPrepare = 8;
-                settings.Timeout = Math.Max(1, (int)Math.Ceiling(patience.TotalSeconds * 2));
-                settings.CommandTimeout = patience == TimeSpan.Zero ? 0 : settings.Timeout;
+                settings.Timeout = Math.Max(1, (int)Math.Ceiling(timeout.TotalSeconds * 2));
+                settings.CommandTimeout = timeout == TimeSpan.Zero ? 0 : settings.Timeout;
             },
             ("statement_timeout", milliseconds),
             ("lock_timeout", milliseconds),

@@ -41,9 +41,9 @@ public sealed class PermitReportTests
     public void Reports_that_never_become_complete_do_not_pile_up()
     {
         var node = new NodePeer(new NodeId(2), new Incarnation(1));
-        var reports = new ShardReports(new(Shard, 1), since: 0, [node], new HomeKey.Comparer(0));
+        var reports = new ShardReports(new(Shard, 1), since: 0, [node], new LimitKey.Comparer(0));
         var version = 0;
-        foreach (var source in Sources.Take(10).Select(HomeKey.Of))
+        foreach (var source in Sources.Take(10).Select(LimitKey.Of))
         {
             reports.Apply(node, ++version, parts: 2, [new(source, Gateway, version, IsPending: false)]);
             Assert.Equal([source], reports.Untaken(SourceState.AllHolders));

@@ -11,15 +11,15 @@ public sealed class SourceShardTests
     [Fact]
     public void An_entity_id_names_its_source()
     {
-        HomeKey[] sources =
+        LimitKey[] sources =
         [
-            HomeKey.Of(Source), HomeKey.Of(Address("2001:db8::1")), HomeKey.Of(new AccountId(26)),
-            HomeKey.Of(new LogonName(255)), HomeKey.Of("mx-1/Ä", RateKey.All),
+            LimitKey.Of(Source), LimitKey.Of(Address("2001:db8::1")), LimitKey.Of(new AccountId(26)),
+            LimitKey.Of(new LogonName(255)), LimitKey.Of("mx-1/Ä", RateKey.All),
         ];
         Assert.Equal(
             ["ipv4-c0000201", "ipv6-20010db800000000", "user-1a", "name-ff", "listener-0-mx-1/Ä"],
             sources.Select(source => source.ToEntityId()));
-        Assert.All(sources, source => Assert.Equal(source, HomeKey.OfEntityId(source.ToEntityId())));
+        Assert.All(sources, source => Assert.Equal(source, LimitKey.OfEntityId(source.ToEntityId())));
     }
 
     [Fact]

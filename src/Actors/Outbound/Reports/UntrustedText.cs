@@ -6,7 +6,7 @@ namespace MailCluster.Actors.Outbound.Reports;
 /// Sanitizes untrusted text, such as remote replies, addresses and subjects, so that it is safe in headers and message
 /// bodies.
 /// </summary>
-internal static class ForeignText
+internal static class UntrustedText
 {
     /// <summary>
     /// The maximum size in bytes, chosen so that the text and a field name fit in a line of 998 (RFC 5322 §2.1.1).

@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Limits;
 /// The key that a limit is counted under: an address block, a user, a login name, a listener, or a tenant on a
 /// listener.
 /// </summary>
-internal readonly record struct HomeKey
+internal readonly record struct LimitKey
 {
     /// <summary>The start of an entity id, by the number of the kind.</summary>
     private static readonly string[] Prefixes = ["", "ipv4", "ipv6", "user", "name", "listener"];
@@ -19,7 +19,7 @@ internal readonly record struct HomeKey
     private readonly ulong _value;
     private readonly string? _binding;
 
-    private HomeKey(Kind kind, ulong value, string? binding) => (_kind, _value, _binding) = (kind, value, binding);
+    private LimitKey(Kind kind, ulong value, string? binding) => (_kind, _value, _binding) = (kind, value, binding);
 
     public bool IsSource => _kind is Kind.Ipv4 or Kind.Ipv6;
 
@@ -42,13 +42,13 @@ internal readonly record struct HomeKey
         }
     }
 
-    public static HomeKey Of(SourceKey source) => new(source.IsIPv6 ? Kind.Ipv6 : Kind.Ipv4, source.Value, null);
+    public static LimitKey Of(SourceKey source) => new(source.IsIPv6 ? Kind.Ipv6 : Kind.Ipv4, source.Value, null);
 
-    public static HomeKey Of(AccountId user) => new(Kind.User, (ulong)user.Value, null);
+    public static LimitKey Of(AccountId user) => new(Kind.User, (ulong)user.Value, null);
 
-    public static HomeKey Of(LogonName name) => new(Kind.Name, name.Value, null);
+    public static LimitKey Of(LogonName name) => new(Kind.Name, name.Value, null);
 
-    public static HomeKey Of(string binding, RateKey rate)
+    public static LimitKey Of(string binding, RateKey rate)
     {
         if (rate.Source is { } source)
         {
@@ -59,23 +59,23 @@ internal readonly record struct HomeKey
     }
 
     /// <summary>Converts from the wire format. Returns null for a kind that this version does not know.</summary>
-    public static HomeKey? Of(LimitSubject? subject) =>
+    public static LimitKey? Of(LimitSubject? subject) =>
         subject is { Kind: > Kind.Unknown and <= Kind.Binding }
             ? new(subject.Kind, subject.Value, subject.Kind == Kind.Binding ? subject.Binding : null)
             : null;
 
     /// <summary>Parses the result of <see cref="ToEntityId"/>.</summary>
-    public static HomeKey OfEntityId(string id) =>
+    public static LimitKey OfEntityId(string id) =>
         FindByEntityId(id) ?? throw new FormatException($"\"{id}\" is not the id of a source.");
 
     /// <summary>Like <see cref="OfEntityId"/>, but returns null for an id that this version does not know.</summary>
-    public static HomeKey? FindByEntityId(string id)
+    public static LimitKey? FindByEntityId(string id)
     {
         var parts = id.Split('-', 3);
         var kind = Array.IndexOf(Prefixes, parts[0]);
         return kind > 0 && parts.Length > 1
             && ulong.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
-            ? new HomeKey((Kind)kind, value, parts.Length > 2 ? parts[2] : null)
+            ? new LimitKey((Kind)kind, value, parts.Length > 2 ? parts[2] : null)
             : null;
     }
 
@@ -103,12 +103,12 @@ internal readonly record struct HomeKey
     /// Hashes keys with a secret (<see cref="SourceLimitOptions.HashSecret"/>). Without it, a client with many IPv6
     /// blocks could pick addresses that collide in a hash table.
     /// </summary>
-    public sealed class Comparer(ulong secret) : IEqualityComparer<HomeKey>
+    public sealed class Comparer(ulong secret) : IEqualityComparer<LimitKey>
     {
-        public bool Equals(HomeKey x, HomeKey y) =>
+        public bool Equals(LimitKey x, LimitKey y) =>
             x._kind == y._kind && x._value == y._value && x._binding == y._binding;
 
-        public int GetHashCode(HomeKey key)
+        public int GetHashCode(LimitKey key)
         {
             // The SplitMix64 finalizer, mixed with the secret. There are few listeners, so they may collide.
             var mixed = key._value ^ secret;

@@ -3,9 +3,9 @@ using System.Globalization;
 namespace MailCluster.Conformance;
 
 /// <summary>An endpoint written as host:port, with an IPv6 address in brackets.</summary>
-internal sealed record Place(string Host, int Port)
+internal sealed record TargetEndpoint(string Host, int Port)
 {
-    public static Place? Parse(string text)
+    public static TargetEndpoint? Parse(string text)
     {
         var colon = text.LastIndexOf(':');
         if (colon < 1
@@ -19,7 +19,7 @@ internal sealed record Place(string Host, int Port)
         var isBracketed = host.StartsWith('[') && host.EndsWith(']');
         return host.Contains(':', StringComparison.Ordinal) && !isBracketed
             ? null
-            : new Place(isBracketed ? host[1..^1] : host, port);
+            : new TargetEndpoint(isBracketed ? host[1..^1] : host, port);
     }
 
     public override string ToString() =>
