@@ -76,7 +76,7 @@ internal sealed class EntityRelay
         for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
             var hint = Owners.Find(to.Shard);
-            if (hint.Kind == HomeKind.Unknown)
+            if (hint.Kind == HomeKind.Unknown && !Owners.IsRenewalLate)
             {
                 throw new AskFailedException(AskFailure.NotHere);
             }

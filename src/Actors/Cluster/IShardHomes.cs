@@ -47,6 +47,11 @@ public interface IShardHomes
     internal bool IsLeased => false;
 
     /// <summary>
+    /// True if this node's lease has only just expired. A busy node usually renews it a moment later, so requests wait.
+    /// </summary>
+    internal bool IsRenewalLate => false;
+
+    /// <summary>
     /// Returns the shard's owner, without locks or I/O. Checks the clock to see if the lease is valid.
     /// </summary>
     ShardHome Find(ShardId shard);

@@ -44,6 +44,9 @@ internal sealed class NodeLease
     public bool IsSteady => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
         && _dependencies.Time.GetElapsedTime(since) >= _dependencies.Options.LeaseDuration;
 
+    /// <summary>True during the first lease period after the lease has expired, unless it is lost.</summary>
+    public bool IsRenewalLate => !_hasEnded && Left <= TimeSpan.Zero && -Left < _dependencies.Options.LeaseDuration;
+
     /// <summary>Time until this node stops serving; negative once it has.</summary>
     public TimeSpan Left =>
         _dependencies.Time.GetElapsedTime(_dependencies.Time.GetTimestamp(), Volatile.Read(ref _until));

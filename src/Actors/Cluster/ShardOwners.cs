@@ -30,6 +30,8 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
 
     public ImmutableArray<NodeRow> Nodes => Table?.Nodes ?? [];
 
+    public bool IsRenewalLate => Lease is { IsRenewalLate: true };
+
     public bool IsLeased => Lease is { IsGood: true };
 
     public ShardHome Find(ShardId shard)

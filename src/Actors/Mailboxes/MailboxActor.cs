@@ -274,7 +274,10 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     {
         var wasRollingBack = ledger.IsRollingBack;
         Dependencies.Metrics.Reloading();
-        ledger.GiveUp(ledger.IsOwnedHere ? AskFailure.Failed : AskFailure.Interrupted);
+
+        // The writes behind the failed one may still commit. In a cluster, their requesters repeat them.
+        var isFinal = ledger.IsOwnedHere && Dependencies.Shards.Relay is null;
+        ledger.GiveUp(isFinal ? AskFailure.Failed : AskFailure.Interrupted);
         _isAfterFailure = true;
         if (wasRollingBack)
         {

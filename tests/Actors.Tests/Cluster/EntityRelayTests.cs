@@ -284,6 +284,16 @@ public sealed class EntityRelayTests
         Assert.Equal(TimeSpan.FromSeconds(1 + seconds), _scheduler.Time.Now);
     }
 
+    [Fact]
+    public void A_request_waits_for_a_late_renewal_of_the_lease()
+    {
+        _one.Homes.Here(Alice, 1);
+        (_one.Homes.HasLease, _one.Homes.IsRenewalLate) = (false, true);
+        _scheduler.PostAfter(TimeSpan.FromSeconds(1), () => _one.Homes.HasLease = true);
+
+        Assert.Equal(1, Ask());
+    }
+
     private AskingNode Node(int id, RelayOptions? options = null) =>
         new(_network, _scheduler, new NodePeer(new(id), new(id)), options);
 

@@ -29,6 +29,21 @@ public sealed class RepeatedWriteTests
     });
 
     [Fact]
+    public void A_removal_behind_a_refused_delivery_succeeds() => _run.Scheduler.Run(async () =>
+    {
+        await _run.Two.DeliverAsync(Bob);
+        var message = (await _run.One.OpenAsync(Bob))!.Messages[0];
+        _run.Database.IsHeld = true;
+        _ = _run.Two.DeliverAsync(message.Body, Bob);
+        await _run.WaitAsync(TimeSpan.FromMilliseconds(100));
+        var removal = _run.One.DeleteAsync(Bob, message.Number);
+        await _run.WaitAsync(TimeSpan.FromMilliseconds(100));
+        _run.Database.Resume();
+
+        Assert.True(await removal);
+    });
+
+    [Fact]
     public void A_copy_that_is_repeated_before_its_commit_is_stored_once() => _run.Scheduler.Run(async () =>
     {
         var copy = await BeginHeldCopyAsync();

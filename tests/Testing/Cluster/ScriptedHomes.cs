@@ -27,6 +27,8 @@ public sealed class ScriptedHomes(NodePeer self) : IShardHomes
     /// <summary>Without a table of nodes, no move counts as planned.</summary>
     public bool IsLeased => HasLease && !Nodes.IsEmpty;
 
+    public bool IsRenewalLate { get; set; }
+
     public ShardHome Find(ShardId shard)
     {
         var owner = _owners.GetValueOrDefault(shard, Preset);
