@@ -25,7 +25,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import scale
@@ -50,7 +50,7 @@ def wait_for(condition: Callable[[], object], what: str) -> None:
 class Node:
     def __init__(self, number: int, state: Path, database: servers.Postgres, options: argparse.Namespace) -> None:
         def listener(name: str, **more: object) -> dict[str, object]:
-            return {"Bindings": [{"Name": name, "Endpoint": f"{HOST}:0", "Tls": "None", **more}]}
+            return {"Bindings": [dict(more, Name=name, Endpoint=f"{HOST}:0", Tls="None")]}
 
         name = f"node{number}"
         self.ready, self.log = state / f"{name}.ready", Path(options.logs or state, f"{name}.log")
@@ -104,7 +104,7 @@ class User:
     def count(self) -> int:
         return int(self.imap.select()[1][-1] or 0)
 
-    def expect(self, reply: tuple[str, object], added: int) -> None:
+    def expect(self, reply: Sequence[object], added: int) -> None:
         if reply[0] != "OK":
             raise imaplib.IMAP4.error(reply)
         self.messages += added
