@@ -15,7 +15,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     private readonly HashSet<AddressName> _followed = [];
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
-    private readonly Dictionary<SmtpPath, List<MailRoute>> _routes = [];
+    private readonly HashSet<(SmtpPath Path, MailboxId? Owner, MailRoute Route)> _seenRemote = [];
     private readonly List<Target> _remoteTargets = [];
     private Dictionary<MailboxId, TenantId>? _tenants;
     private Dictionary<MailboxId, string>? _tagged;
@@ -25,7 +25,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// <summary>The local mailboxes, in the order found and without duplicates.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
 
-    /// <summary>The remote addresses, in the order found and without duplicates.</summary>
+    /// <summary>The remote addresses in the order found, once for each forwarder, whose sender list applies.</summary>
     public IReadOnlyList<Target> RemoteTargets => _remoteTargets;
 
     /// <summary>Null if the alias neither leaves its tenant nor names a mailbox with a tag.</summary>
@@ -127,12 +127,10 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
 
     public void AddRemote(in Target target)
     {
-        if (_routes.TryAdd(target.Path, []))
+        if (_seenRemote.Add((target.Path, target.Owner, target.Route)))
         {
             _remoteTargets.Add(target);
         }
-
-        _routes[target.Path].Add(target.Route);
     }
 
     /// <summary>Returns the remote targets of the address, which are queued under its tenant.</summary>
@@ -141,8 +139,6 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         var address = SmtpAddress.Write(new(origin.LocalPart, origin.Domain));
         var untagged = origin.TryWithoutTag(out var plain) ? plain : origin;
         return [.. _remoteTargets.Select(TargetOf)];
-
-        MailRoute WithCopy(MailRoute route) => route with { HasCopy = _seen.Contains(route.User.Mailbox) };
 
         RemoteTarget TargetOf(Target to)
         {
@@ -154,9 +150,10 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
                 : new(SmtpAddress.Write(to.Path), queue, address, to.Owner)
                 {
                     IsForRelayDomain = to.IsForRelayDomain,
-                    Route = WithCopy(to.Route).MergedWith(_routes[to.Path].Select(WithCopy)) with
+                    Route = to.Route with
                     {
                         Kind = to.IsForRelayDomain ? RouteKind.ForwardToRelayHost : RouteKind.Forward,
+                        HasCopy = _seen.Contains(to.Route.User.Mailbox),
                     },
                 };
         }

@@ -42,17 +42,10 @@ public sealed class ElsewhereRows(
         var marks = (envelope.RequiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None)
             | (isJunk ? SpoolMarks.HeldByOperator : SpoolMarks.None);
         var rows = ImmutableArray.CreateBuilder<SpoolRow>();
-        var targets = envelope.Recipients.SelectMany(static recipient => recipient.Elsewhere)
-            .ToLookup(static target => target.Address);
-        foreach (var (to, target) in envelope.Recipients
-            .SelectMany(static recipient => recipient.Elsewhere, static (to, target) => (To: to, Target: target))
-            .OrderBy(static copy => copy.Target.Route.HasCopy) // if it fails, the user without a copy needs it
-            .DistinctBy(static copy => copy.Target.Address)
+        foreach (var (to, target, ways) in SharedCopy.Of(envelope.Recipients)
             .OrderBy(static copy => copy.Target.Queue.Domain, StringComparer.Ordinal)
             .ThenBy(static copy => TenantRows.Utf8Level(copy.Target.Address)))
         {
-            var same = targets[target.Address];
-            var route = target.Route.MergedWith(same.Select(static other => other.Route));
             rows.Add(new SpoolRow(
                 store.NextId(),
                 default,
@@ -64,7 +57,7 @@ public sealed class ElsewhereRows(
                 {
                     Wishes = DsnOptionsOf(envelope, to, target),
                     Others = Spool.OthersOf(
-                        same.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
+                        ways.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
                     Origin = origin,
                 },
                 now,
@@ -74,7 +67,7 @@ public sealed class ElsewhereRows(
                 isJunk ? "held: it is junk" : null,
                 message.Traits)
             {
-                Remote = RemoteCopy.For(origin, target with { Route = route }, marks),
+                Remote = RemoteCopy.For(origin, target, marks),
             });
         }
 

@@ -106,7 +106,7 @@ internal sealed class Redirects(
 
         // The alias of another tenant uses that tenant's budget, even if one of its own users wrote the message.
         return target.Route.User != default ? target
-            : target.Route.Tenant == user.Tenant ? target with { Route = route.MergedWith([target.Route]) }
+            : target.Route.Tenant == user.Tenant ? target with { Route = route }
             : target.Route.Kind != RouteKind.Forward ? target
             : target with { Route = target.Route with { Kind = RouteKind.TenantRedirect } };
     }
@@ -124,17 +124,40 @@ internal sealed class Redirects(
                 plan, origin, body, mailbox, action.Address, to.Expansion?.TaggedAddressOf(mailbox)));
         }
 
-        foreach (var target in to.Elsewhere.Where(
-            far => !plan.Rows.Exists(row => IsCopy(row) && row.Envelope.Recipient == far.Address)))
+        foreach (var target in to.Elsewhere)
         {
+            var routed = RedirectedTo(plan, action, target);
+            if (TryShare(plan, routed))
+            {
+                continue;
+            }
+
             var own = target.ForwardedBy is null && passesHere
                 ? await edited.GetAsync(plan, action.Header, false) : body;
             plan.Rows.Add(RowOf(plan, origin, own, default, target.Address, null) with
             {
                 Traits = own.Traits | traits,
-                Remote = RemoteCopy.For(origin, RedirectedTo(plan, action, target)),
+                Remote = RemoteCopy.For(origin, routed),
             });
         }
+    }
+
+    /// <summary>Adds the forwarder to a copy that its tenant already sends to this address, if there is one.</summary>
+    private static bool TryShare(FilterPlan plan, RemoteTarget target)
+    {
+        var at = plan.Rows.FindIndex(row => IsCopy(row) && row.Envelope.Recipient == target.Address
+            && row.Remote?.Clearance?.Route.Tenant == target.Route.Tenant);
+        if (at >= 0 && plan.Rows[at] is { Remote: { Clearance.Route: var route } remote } earlier)
+        {
+            var merged = route.MergedWith([target.Route]);
+            plan.Rows[at] = earlier with
+            {
+                Remote = RemoteCopy.Stored(
+                    remote.Queue, remote.Marks, remote.ForwardedBy, earlier.Envelope.Origin, merged),
+            };
+        }
+
+        return at >= 0;
     }
 
     /// <summary>Tells a redirected copy from a reply or a notification, which have no original recipient.</summary>

@@ -222,6 +222,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
 
     [Theory]
     [InlineData("by-alias", "team")]
+    [InlineData("by-script", "postmaster")]
     [InlineData("by-rcpt", "ann", "bob")]
     public void A_failed_forward_that_cannot_be_bounced_is_kept_by_each_user_who_forwarded_it(
         string name, params string[] recipients)
@@ -232,6 +233,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         string[] users = [$"ann@{name}.test", $"bob@{name}.test"];
         Array.ForEach(users, user => Node.Admin("user", "forward", user, $"gone@far-{name}.test"));
         Node.Admin(["alias", "add", $"team@{name}.test", .. users]);
+        Api.ActivateScript($"postmaster@{name}.test", $"redirect \"{users[0]}\"; redirect \"{users[1]}\";");
 
         SendFromNullSender([.. recipients.Select(local => $"{local}@{name}.test")]);
 
@@ -257,6 +259,22 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         SendFromNullSender("ann@archive.test", "sales@archive.test");
 
         Assert.DoesNotContain("X-Edited", archive.Single().Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void One_users_blocked_sender_does_not_stop_the_forward_of_another_to_the_same_address()
+    {
+        Receiver far = fixture.Hosts.Add("far-team.test");
+        Api.AddDomain("team.test");
+        Node.Admin("user", "forward", "ann@team.test", "desk@far-team.test");
+        Node.Admin("user", "forward", "bob@team.test", "desk@far-team.test");
+        Node.Admin("alias", "add", "all@team.test", "ann@team.test", "bob@team.test");
+        Node.Admin("sender", "block", "sam@first.test", "--user", "ann@team.test");
+        using Dialogue client = Dialogue.Smtp(Node.Smtp);
+
+        Assert.Equal("250", Send(client, "sam@first.test", "all@team.test"));
+
+        Assert.Equal(["desk@far-team.test"], far.Single().Recipients);
     }
 
     private void SendFromNullSender(params string[] recipients)

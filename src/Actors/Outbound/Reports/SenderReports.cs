@@ -245,7 +245,8 @@ public sealed class SenderReports(
         ImmutableArray<SpoolRow> rows =
         [
             .. to.Mailboxes.Select(mailbox => Row(mailbox, mail.Recipient, null)),
-            .. to.Elsewhere.Select(target => Row(default, target.Address, RemoteCopy.For(origin, target, marks))),
+            .. SharedCopy.Of([new(default, []) { Elsewhere = to.Elsewhere }])
+                .Select(far => Row(default, far.Target.Address, RemoteCopy.For(origin, far.Target, marks))),
         ];
         return new(
             [
