@@ -337,6 +337,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Sweeper = new(bodies, removed, _options.Sweeps, _metrics, _time, log);
         Sweeper.Add("text-index", new TextIndexSweeper(Engine, _time).SweepBatchAsync);
         Sweeper.Add("counter-merge", stop => CounterMerge.RunBatchAsync(Engine, stop));
+        Sweeper.Add(AutovacuumSettings.CreateJob(Engine, _options.Sweeps.Interval * 5));
         Sweeper.Add(new("queue-length", JobScope.Node, CountInterval, CountSpoolAsync) { FirstDelay = CountInterval });
         _jobs = _options.RunsOwnJobs ? new JobRunner(_time, log, JobStore).Start(Sweeper.Jobs) : null;
     }

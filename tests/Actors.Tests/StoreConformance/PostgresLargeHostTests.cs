@@ -1,3 +1,4 @@
+using Npgsql;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -20,13 +21,25 @@ public sealed class PostgresLargeHostTests : IDisposable
         Assert.Equal(325L, await _engine.ExecuteAsync("SELECT sum(users)::bigint FROM host_usage WHERE month = 0"));
     }
 
-    [Theory]
-    [InlineData("message", "0.01")]
-    [InlineData("body_chunk_7", "0.01")]
-    [InlineData("spool", "0.02")]
-    public async Task A_large_table_is_vacuumed_before_much_of_it_is_dead(string table, string share) =>
-        Assert.Contains(
-            $"autovacuum_vacuum_scale_factor={share}",
-            (string[])(await _engine.ExecuteAsync(
-                $"SELECT reloptions FROM pg_class WHERE oid = '{table}'::regclass"))!);
+    [Fact]
+    public async Task Large_tables_get_autovacuum_settings_unless_they_are_tuned_or_being_vacuumed()
+    {
+        var token = TestContext.Current.CancellationToken;
+        await using var store = await _engine.OpenPostgresAsync(TimeProvider.System);
+        await _engine.ExecuteAsync("ALTER TABLE audit SET (autovacuum_vacuum_scale_factor = 0.5)");
+        await using var source = NpgsqlDataSource.Create(await _engine.ConnectionAsync());
+        await using var vacuum = await source.OpenConnectionAsync(token);
+        await using var command = new NpgsqlCommand("BEGIN; LOCK greylist IN SHARE UPDATE EXCLUSIVE MODE", vacuum);
+        await command.ExecuteNonQueryAsync(token);
+
+        await _engine.SweepAsync(store);
+
+        Assert.Equal(
+            ["audit 0.5", "body_chunk_7 0.01", "message 0.01", "spool 0.02"],
+            await _engine.QueryAsync("""
+                SELECT relname || ' ' || option_value FROM pg_class, pg_options_to_table(reloptions)
+                WHERE relname IN ('audit', 'body_chunk_7', 'greylist', 'message', 'spool')
+                    AND option_name = 'autovacuum_vacuum_scale_factor' ORDER BY 1
+                """));
+    }
 }

@@ -49,33 +49,3 @@ UNION ALL SELECT month, users, messages, octets, received FROM usage_total WHERE
 CREATE VIEW host_size AS
 SELECT (SELECT coalesce(sum(total), 0)::bigint FROM counter WHERE name = 'tenant') AS tenants,
     (SELECT coalesce(sum(total), 0)::bigint FROM counter WHERE name = 'domain') AS domains;
-
--- By default, autovacuum waits until a fifth of a table is dead, and then has all of that to clean at once. A TOAST
--- table follows the settings of its table. A table that an operator has tuned is left alone.
--- A running autovacuum gives up its lock only after deadlock_timeout, which is one second by default.
-SET LOCAL lock_timeout = 1400;
-
-DO $$
-DECLARE
-    large record;
-BEGIN
-    FOR large IN
-        SELECT c.oid::regclass AS name, wanted.share
-        FROM (VALUES
-            ('message|message_cache|body_tail|(body|body_chunk|sealed_frame)_[0-9]+', 0.01),
-            ('tombstone|collection_item|text_part|indexed_text|trace_block|audit|loose_object', 0.02),
-            ('spool|quarantine|greylist|unreferenced|sieve_mark|folder|mailbox|usage_total|counter', 0.02)
-        ) AS wanted (names, share)
-        JOIN pg_class c ON c.relname ~ ('^(' || wanted.names || ')$') AND c.relkind = 'r'
-        JOIN pg_namespace n ON n.oid = c.relnamespace AND n.nspname = current_schema()
-        WHERE coalesce(c.reloptions::text, '') NOT LIKE '%autovacuum%'
-    LOOP
-        EXECUTE format(
-            'ALTER TABLE %1$s SET (autovacuum_vacuum_scale_factor = %2$s, autovacuum_vacuum_threshold = 1000, '
-            'autovacuum_vacuum_insert_scale_factor = %2$s, autovacuum_vacuum_insert_threshold = 10000, '
-            'autovacuum_vacuum_cost_limit = 1000)', large.name, large.share);
-    END LOOP;
-END
-$$;
-
-SET LOCAL lock_timeout = 1000;
