@@ -280,7 +280,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     {
         try
         {
-            await (isInResponse ? AddSectionsAsync(new(64)) : BeginAsync(_next++)).ConfigureAwait(false);
+            await (isInResponse
+                ? AddSectionsAsync(new(64)).ConfigureAwait(false) : BeginAsync(_next++).ConfigureAwait(false));
         }
         catch (StoreUnavailableException failure) when (failure.IsBodyLost())
         {

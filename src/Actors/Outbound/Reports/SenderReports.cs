@@ -245,7 +245,7 @@ public sealed class SenderReports(
         ImmutableArray<SpoolRow> rows =
         [
             .. to.Mailboxes.Select(mailbox => Row(mailbox, mail.Recipient, null)),
-            .. SharedCopy.Of([new(default, []) { Elsewhere = to.Elsewhere }])
+            .. SharedCopy.Of([new(SmtpAddress.Read(mail.Recipient), []) { Elsewhere = to.Elsewhere }])
                 .Select(far => Row(default, far.Target.Address, RemoteCopy.For(origin, far.Target, marks))),
         ];
         return new(
