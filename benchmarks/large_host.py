@@ -18,6 +18,7 @@ SMALL_USERS, USERS_PER_TENANT, DESTINATIONS = 100, 20, 1000
 ROWS_MAX = 10_000
 STARTS, START_SECONDS, IDLE_SECONDS, PAGE_SAMPLES = 3, 5, 60, 15
 PASSWORD = "pass0001"
+AUTHORITY = "https://127.0.0.1:1/directory"  # a closed port
 PAGES = {"host": ["overview", "tenants", "domains", "users", "aliases", "queue", "quarantine", "trace", "usage",
                   "audit", "junk-control", "sending", "pools", "certificates", "cluster"],
          "tenant": ["tenant", "domains", "users", "aliases", "quarantine", "usage", "audit"]}
@@ -44,7 +45,7 @@ class Host:
                          "Web__Bindings__0__Tls": "None", "Outbound__Enabled": "true",
                          "Outbound__Resolvers__0": resolver, "Cluster__LeaseDuration": "00:00:30",
                          "Smtp__Greylisting__Enabled": "true", "Smtp__Greylisting__Delay": "00:00:01",
-                         "Smtp__Greylisting__MaxEntries": str(2 * users)}
+                         "Smtp__Greylisting__MaxEntries": str(2 * users), "Acme__DirectoryUrl": AUTHORITY}
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
@@ -52,10 +53,10 @@ class Host:
             yield
 
     def fill(self) -> None:
-        with self.running():
-            pass  # the first start creates the schema
+        with self.running():  # the first start creates the schema
+            time.sleep(START_SECONDS)  # and records the ACME settings, which makes all existing certificates due
         rows = ", ".join(f"({n}, 'remote{n}.test', {shard_of(f'remote{n}.test')})" for n in range(DESTINATIONS))
-        self.database.run(f"\\set users {self.users}\n"
+        self.database.run(f"\\set users {self.users}\n\\set authority {AUTHORITY}\n"
                           f"CREATE TEMPORARY TABLE destination (n, name, shard) AS VALUES {rows};"
                           + Path(__file__).with_suffix(".sql").read_text())
         with self.running():

@@ -39,6 +39,27 @@ INSERT INTO recent_login SELECT id, 'imap', '192.0.2.1', :now FROM u WHERE n % 5
 INSERT INTO audit (at, actor, role, source, action, tenant, account, target, changes)
     SELECT :now, 'host', 0, '', 'user.add', tenant, id, address, '[]' FROM u WHERE n % 5 = 0;
 
+-- Each domain has a certificate and a DKIM key, and one tenant in ten has a directory. None of them is due. The keys
+-- are placeholders, because no measured step signs or uses TLS.
+INSERT INTO certificate (domain, subject, folded, queue, due, progress, version, names, directory, not_before,
+                         not_after)
+    SELECT id, name, name, 1, :now + :day + n, '{"names":[{"name":"mail.' || name || '","check":"Here"}]}', id,
+           'mail.' || name, :'authority', :now - :day, :now + 89::bigint * :day
+    FROM t;
+INSERT INTO certificate_key (domain, subject, chain, private_key) SELECT id, name, repeat('A', 1500), '\x3000' FROM t;
+INSERT INTO signing_key SELECT name, 'first', 'rsa-sha256', '\x3000', :now, 1, :now FROM t;
+INSERT INTO tenant_directory (tenant, settings, next_sync, last_success)
+    SELECT id, json_build_object(
+               'servers', ARRAY['ldaps://127.0.0.1:1'], 'domain', name, 'baseDn', NULL, 'bindDn', NULL,
+               'caCertificates', NULL, 'userFilter', NULL, 'groupFilter', NULL, 'mailAttribute', 'mail',
+               'aliasAttributes', ARRAY['proxyAddresses'], 'intervalSeconds', 86400, 'suspendLimit', NULL,
+               'keepLocalUsers', true),
+           :now + :day + n, :now
+    FROM t WHERE n % 10 = 0;
+
+-- One user in ten has an empty calendar.
+INSERT INTO collection SELECT id, 1, 1, 'work', 1, 0, 0, 0, 0, '' FROM u WHERE n % 10 = 0;
+
 -- For each user: one deferred message, one in quarantine and one greylist entry.
 INSERT INTO body (id, octets, chunks, head) VALUES (:base, 18, 0, E'Subject: a\r\n\r\nb.\r\n'::text::bytea);
 INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, queued, attempts,
