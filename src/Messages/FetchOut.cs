@@ -289,7 +289,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             _text = await MessageText.OfLostAsync(bodies, fetch.View[index]).ConfigureAwait(false);
             _structure = await MessageStructure.ReadAsync(_text).ConfigureAwait(false);
             var head = MessageHead.Of(await _text.ReadHeaderAsync().ConfigureAwait(false) ?? default);
-            await (isInResponse ? AddSectionsAsync(new(64)) : RespondAsync(index, head)).ConfigureAwait(false);
+            await (isInResponse
+                ? AddSectionsAsync(new(64)).ConfigureAwait(false) : RespondAsync(index, head).ConfigureAwait(false));
         }
     }
 
