@@ -93,7 +93,7 @@ internal sealed class SimulatedSharding : IDisposable
         Place[] free = [.. _places.Where(place => place is { At: null, IsMoving: false } && place.NotBefore <= Now)];
         foreach (var place in free)
         {
-            if (Min() is { } least)
+            if (Emptiest() is { } least)
             {
                 place.At = least;
                 least.Start(place.Group);
@@ -170,7 +170,7 @@ internal sealed class SimulatedSharding : IDisposable
             Move(place);
         }
 
-        if (leaving.Length == 0 && Min() is { } least
+        if (leaving.Length == 0 && Emptiest() is { } least
             && _places.Where(static place => place.At is not null).GroupBy(static place => place.At)
                 .MaxBy(static group => group.Count()) is { } most
             && most.Count() > _places.Count(place => place.At == least) + 1)
@@ -182,7 +182,7 @@ internal sealed class SimulatedSharding : IDisposable
     /// <summary>Moves a group. The next owner is notified after the current owner has released it.</summary>
     private void Move(Place place)
     {
-        if (Min() is null || place.At is not { } from)
+        if (Emptiest() is null || place.At is not { } from)
         {
             return;
         }
@@ -208,6 +208,7 @@ internal sealed class SimulatedSharding : IDisposable
             case < 15:
                 // Assign the group to a second node without telling the current owner.
                 place.At = other;
+                place.IsMoving = false;
                 other.Start(place.Group);
                 break;
             case < 30:
@@ -224,7 +225,7 @@ internal sealed class SimulatedSharding : IDisposable
         }
     }
 
-    private SimulatedRegion? Min() => _members.Where(static member => !member.IsDraining)
+    private SimulatedRegion? Emptiest() => _members.Where(static member => !member.IsDraining)
         .MinBy(member => _places.Count(place => place.At == member));
 
     private TimeSpan DrawHandOff() => HandOffTime > TimeSpan.Zero ? Draw(HandOffTime) : TimeSpan.Zero;
