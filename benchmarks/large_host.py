@@ -182,4 +182,5 @@ def measure(users: int) -> bool:
         for host in hosts:
             print(f"Inserting {host.users:,} mailboxes.", flush=True)
             host.fill()
-        return report(*hosts)
+        is_good = report(*hosts)
+    return is_good

@@ -77,8 +77,9 @@ INSERT INTO quarantine (id, domain, mailbox, received, expires, author, subject,
     FROM u;
 INSERT INTO greylist (id, first_seen, expires) SELECT id, :now, :now + :day + n FROM u;
 
--- A running host has merged its totals.
+-- A running host has merged its totals, and compared its domains with their certificates.
 BEGIN;
+DELETE FROM changed_domain;
 ALTER TABLE usage_total DISABLE TRIGGER sum_merged_usage;
 UPDATE usage_total SET writer = 0 WHERE abs(scope) >= :base;
 ALTER TABLE usage_total ENABLE TRIGGER sum_merged_usage;

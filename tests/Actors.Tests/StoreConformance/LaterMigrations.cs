@@ -15,7 +15,9 @@ internal static class LaterMigrations
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =
-        "DROP VIEW host_usage; DROP VIEW host_size; "
+        "DROP VIEW host_usage; DROP VIEW host_size; DROP VIEW certificate_checksum; "
+        + "DROP TRIGGER note_new_domain; DROP TRIGGER note_renamed_domain; DROP TRIGGER note_removed_domain; "
+        + "DROP TRIGGER note_deleted_key; DROP TRIGGER note_discarded_key; DROP TABLE changed_domain; "
         + "DROP TRIGGER end_web_sessions_of_account; DROP TRIGGER end_web_sessions_of_tenant; "
         + "DROP TRIGGER usage_of_collections; DROP TRIGGER usage_of_moved_collections; "
         + "DROP TRIGGER count_inserted_spool; DROP TRIGGER count_deleted_spool; "
@@ -26,6 +28,8 @@ internal static class LaterMigrations
     /// <inheritdoc cref="UndoSqliteTriggers"/>
     public const string UndoPostgresTriggers =
         "DROP VIEW host_usage, host_size; DROP TABLE merged_usage; DROP FUNCTION sum_merged_usage CASCADE; "
+        + "DROP VIEW certificate_checksum; DROP TABLE changed_domain; "
+        + "DROP FUNCTION note_changed_domain, count_certificates CASCADE; "
         + "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
         + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
         + "DROP FUNCTION count_released_objects CASCADE; "

@@ -22,6 +22,21 @@ public sealed class PostgresLargeHostTests : IDisposable
     }
 
     [Fact]
+    public async Task The_checksum_of_certificates_follows_issue_renewal_and_removal()
+    {
+        await _engine.ExecuteAsync("""
+            INSERT INTO certificate (domain, subject, folded, queue, due, version)
+            SELECT n, n, n, 0, 0, n * 10 FROM generate_series(0, 4) n;
+            UPDATE certificate SET version = 1000000008 WHERE domain = 1;
+            UPDATE certificate SET domain = -2 WHERE domain = 2;
+            DELETE FROM certificate WHERE domain = 3
+            """);
+
+        Assert.Equal(
+            "2 41", await _engine.ExecuteAsync("SELECT certificates || ' ' || versions FROM certificate_checksum"));
+    }
+
+    [Fact]
     public async Task Large_tables_get_autovacuum_settings_unless_they_are_tuned_or_being_vacuumed()
     {
         var token = TestContext.Current.CancellationToken;

@@ -136,7 +136,11 @@ internal sealed class AcmeRig : IAsyncDisposable
     public async Task RunAsync(TimeSpan? duration = null)
     {
         var end = Clock.Now + (duration ?? TimeSpan.FromSeconds(10));
-        await Get<CertificateSubjects>().FollowDomainsAsync(Clock.Now, Token);
+        for (var batches = 0; await Get<CertificateSubjects>().FollowDomainsAsync(Clock.Now, Token); batches++)
+        {
+            Assert.InRange(batches, 0, 1000);
+        }
+
         var worker = Get<CertificateWorker>();
         for (var steps = 0; ; steps++)
         {

@@ -6,16 +6,18 @@ namespace MailCluster.Storage.Stores.Certificates;
 /// <summary>Keeps one row in "certificate" for each hosted domain and each name of the host.</summary>
 internal sealed class CertificateSubjects(ISqlEngine engine)
 {
-    private const int BatchRows = 1000;
+    private const int BatchRows = 250;
+
+    private const string Changed = "SELECT id FROM changed_domain ORDER BY id LIMIT $1";
 
     private const string Missing =
-        "SELECT id, folded FROM domain d WHERE id > $1 AND NOT EXISTS "
-        + "(SELECT 1 FROM certificate c WHERE c.domain = d.id AND c.folded = d.folded) ORDER BY id LIMIT $2";
+        "SELECT id, folded FROM domain d WHERE id = ANY ($1) AND NOT EXISTS "
+        + "(SELECT 1 FROM certificate c WHERE c.domain = d.id AND c.folded = d.folded)";
 
     // The domain was renamed, or was removed by a node of an older version.
     private const string Stale =
-        "SELECT domain, subject FROM certificate c WHERE domain > 0 AND NOT EXISTS "
-        + "(SELECT 1 FROM domain d WHERE d.id = c.domain AND d.folded = c.folded) LIMIT $1";
+        "SELECT domain, subject FROM certificate c WHERE domain = ANY ($1) AND domain > 0 AND NOT EXISTS "
+        + "(SELECT 1 FROM domain d WHERE d.id = c.domain AND d.folded = c.folded)";
 
     private const string AddHost =
         "INSERT INTO certificate (domain, subject, folded, queue, due, seen) VALUES (0, $1, $1, $2, $3, $3) "
@@ -25,34 +27,23 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
     private const string ForgetKeyless =
         "UPDATE certificate SET version = 0, names = '', not_after = 0, due = $1 WHERE version > 0 AND NOT EXISTS "
         + "(SELECT 1 FROM certificate_key k WHERE k.domain = certificate.domain AND k.subject = certificate.subject "
-        + "AND k.private_key IS NOT NULL)";
+        + "AND k.private_key IS NOT NULL) AND domain = ANY ($2)";
 
     private static readonly string[] Tables = ["certificate", "certificate_key"];
 
-    /// <summary>Adds the rows of new domains and deletes those of old names. Without such, it writes nothing.</summary>
-    public async Task FollowDomainsAsync(DateTimeOffset now, CancellationToken cancellationToken)
+    /// <summary>Updates the rows of one batch of the domains that triggers have noted as changed.</summary>
+    /// <returns>False if no domain had changed. Nothing is written then.</returns>
+    public async Task<bool> FollowDomainsAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
-        while (!(await engine.ReadAsync(ListStaleAsync, cancellationToken).ConfigureAwait(false)).IsEmpty)
+        if (await engine.ReadAsync(static session => session.NumberAsync(Changed, 1L), cancellationToken)
+            .ConfigureAwait(false) is null)
         {
-            _ = await engine.ChangeAsync(DropStaleAsync, static subject => new(subject), cancellationToken)
-                .ConfigureAwait(false);
+            return false;
         }
 
-        for (var after = 0L; ;)
-        {
-            var missing = await engine.ReadAsync(
-                session => session.ListAsync(
-                    Missing, static row => (Id: row.Number(0), Folded: row.Text(1)), after, (long)BatchRows),
-                cancellationToken).ConfigureAwait(false);
-            if (missing.IsEmpty)
-            {
-                return;
-            }
-
-            _ = await engine.WriteAsync(session => InsertAsync(session, missing, now), cancellationToken)
-                .ConfigureAwait(false);
-            after = missing[^1].Id;
-        }
+        _ = await engine.ChangeAsync(session => FollowAsync(session, now), static name => new(name), cancellationToken)
+            .ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Records that this node uses these names, and deletes what no node needs any more.</summary>
@@ -78,8 +69,7 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
                 }
 
                 _ = await session.RunAsync("DELETE FROM acme_challenge WHERE expires <= $1", at).ConfigureAwait(false);
-                return await session.RunAsync(ForgetKeyless, at).ConfigureAwait(false) > 0
-                    ? "" : unused.FirstOrDefault();
+                return unused.FirstOrDefault();
             },
             static changed => new(changed), cancellationToken);
 
@@ -89,13 +79,28 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
             "SELECT subject FROM certificate WHERE domain = 0", static row => row.Text(0)),
         cancellationToken);
 
-    private static ValueTask<ImmutableArray<CertificateId>> ListStaleAsync(ISqlSession session) =>
-        session.ListAsync(Stale, static row => new CertificateId(row.Number(0), row.Text(1)), (long)BatchRows);
+    /// <returns>The domain of the change notice, or null if the listeners have nothing to drop.</returns>
+    private static async ValueTask<string?> FollowAsync(ISqlSession session, DateTimeOffset now)
+    {
+        long[] ids = [.. await session.NumbersAsync(Changed, (long)BatchRows).ConfigureAwait(false)];
+        var keyless = await session.RunAsync(ForgetKeyless, now.ToUnixTimeMilliseconds(), ids).ConfigureAwait(false);
+        var dropped = await DropStaleAsync(session, ids).ConfigureAwait(false);
+        var missing = await session.ListAsync(Missing, static row => (row.Number(0), row.Text(1)), ids)
+            .ConfigureAwait(false);
+        if (!missing.IsEmpty)
+        {
+            await InsertAsync(session, missing, now).ConfigureAwait(false);
+        }
+
+        _ = await session.RunAsync("DELETE FROM changed_domain WHERE id = ANY ($1)", ids).ConfigureAwait(false);
+        return keyless > 0 ? "" : dropped;
+    }
 
     /// <returns>One of the subjects, for the change notice.</returns>
-    private static async ValueTask<string?> DropStaleAsync(ISqlSession session)
+    private static async ValueTask<string?> DropStaleAsync(ISqlSession session, long[] domains)
     {
-        var stale = await ListStaleAsync(session).ConfigureAwait(false);
+        var stale = await session.ListAsync(Stale, static row => new CertificateId(row.Number(0), row.Text(1)), domains)
+            .ConfigureAwait(false);
         foreach (var id in stale)
         {
             // After a rename, the old name may stay as another domain. Its clients still need the certificate.
@@ -134,10 +139,9 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
         }
     }
 
-    private static async ValueTask<bool> InsertAsync(
-        ISqlSession session, ImmutableArray<(long Id, string Folded)> domains, DateTimeOffset now)
-    {
-        await session.InsertAsync(
+    private static ValueTask InsertAsync(
+        ISqlSession session, ImmutableArray<(long Id, string Folded)> domains, DateTimeOffset now) =>
+        session.InsertAsync(
             "certificate",
             [
                 new("domain", domains.Select(static one => one.Id).ToArray()),
@@ -146,7 +150,5 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
                 new("queue", Enumerable.Repeat((long)CertificateQueue.First, domains.Length).ToArray()),
                 new("due", Enumerable.Repeat(now.ToUnixTimeMilliseconds(), domains.Length).ToArray()),
             ],
-            "ON CONFLICT DO NOTHING").ConfigureAwait(false);
-        return true;
-    }
+            "ON CONFLICT DO NOTHING");
 }

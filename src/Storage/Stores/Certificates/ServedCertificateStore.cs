@@ -9,7 +9,8 @@ internal sealed record CertificateEntry(CertificateId Id, long Version, string[]
 /// <summary>Differs for different sets of certificates, so a node can tell that it has missed a removal.</summary>
 internal readonly record struct CertificateChecksum(long Count, long Sum)
 {
-    public const long Modulus = 1_000_000_007;
+    /// <summary>The view certificate_checksum uses the same value.</summary>
+    private const long Modulus = 1_000_000_007;
 
     public CertificateChecksum With(long version) => new(Count + 1, Sum + (version % Modulus));
 
@@ -26,15 +27,12 @@ internal sealed record OpenChallenge(string Name, string Token, string KeyAuthor
 /// <summary>Reads what the listeners serve: issued certificates and open challenges.</summary>
 internal sealed class ServedCertificateStore(ISqlEngine engine)
 {
-    private const string Checksum =
-        "SELECT count(*), CAST(coalesce(sum(version % $1), 0) AS bigint) FROM certificate "
-        + "WHERE version > 0 AND domain >= 0";
+    private const string Checksum = "SELECT certificates, versions FROM certificate_checksum";
 
     public async ValueTask<CertificateChecksum> ChecksumAsync(CancellationToken cancellationToken) =>
         (await engine.ReadAsync(
             static session => session.ListAsync(
-                Checksum, static row => new CertificateChecksum(row.Number(0), row.Number(1)),
-                CertificateChecksum.Modulus),
+                Checksum, static row => new CertificateChecksum(row.Number(0), row.Number(1))),
             cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Returns the certificates after this version, oldest first.</summary>
