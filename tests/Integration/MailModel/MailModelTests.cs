@@ -69,6 +69,7 @@ public sealed class MailModelTests
         from found in _violations
         group found by found.Violation.Rule into rule
         let example = rule.MinBy(found => found.Host.Seed)
-        select $"BROKEN {rule.Key} ({rule.Count()} times), first with MAILCLUSTER_SEED={example.Host.Seed}\n"
+        let seeds = string.Join(' ', rule.Select(found => found.Host.Seed).Distinct().Order().Take(20))
+        select $"BROKEN {rule.Key} (seeds {seeds}), first with MAILCLUSTER_SEED={example.Host.Seed}\n"
             + $"    {example.Violation.Detail}\n{example.Host}";
 }

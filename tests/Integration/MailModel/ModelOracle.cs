@@ -213,6 +213,9 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
             back.Any(found => found.Address == mail.Recipient
                 || (mail.Sender is null && found.Address == host.UnknownAddress
                     && found.LastUser?.Address == mail.Recipient))
+            || (mail.Sender is null && message.User is { } submitter && submitter.Address == mail.Recipient
+                && host.Users.Any(user => user.WillBeSuspended || user.Tenant.WillBeSuspended)
+                && mail.Mentions("message/delivery-status")) // the bounce for a suspended sender goes to the login
             || reach.Concat(back).Any(found =>
                 found.Mailbox is { Script: ModelScript.Notify } user && user.FarAddress == mail.Recipient),
             "I9: a reply or bounce goes only to the sender", mail);

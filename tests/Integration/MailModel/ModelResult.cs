@@ -46,6 +46,9 @@ internal sealed record QueueEntry(
 {
     /// <summary>The copy stays in the queue, unlike one that has failed and is about to be bounced.</summary>
     public bool IsWaiting => Held is not null || LastError?.StartsWith("delayed", StringComparison.Ordinal) == true;
+
+    /// <summary>Nothing more happens to the copy. One that was rejected still causes a bounce.</summary>
+    public bool IsSettled => IsWaiting || LastError?.Contains("User unknown", StringComparison.Ordinal) == false;
 }
 
 internal sealed record TraceEntry(string Event, string? Message, string? Mailbox, string? Recipient, string? Reason);

@@ -206,7 +206,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             await polls.WaitForNextTickAsync(Cancelled);
             List<QueueEntry> ours = (await node.ListAsync<QueueEntry>("queue?"))
                 .FindAll(entry => IsOurs(entry.Recipient) || IsOurs(entry.Sender));
-            if (ours.TrueForAll(entry => entry.IsWaiting || entry.LastError is not null))
+            if (ours.TrueForAll(entry => entry.IsSettled))
             {
                 return ours;
             }
