@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Jobs;
 
-/// <summary>Runs a node's background jobs, each independently of the others (decision 66).</summary>
+/// <summary>Runs a node's background jobs, each independently of the others (decision 65).</summary>
 /// <param name="store">If null, this runner runs every job and keeps the positions in memory.</param>
 internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store = null) : IAsyncDisposable
 {
