@@ -209,13 +209,17 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
     private void CheckGenerated(ModelMessage message, SeenMail mail, Destination[] reach)
     {
         Destination[] back = message.Sender.Length == 0 ? [] : [.. _routes.Reach(message.Sender)];
+        if (message.User is { } submitter && mail.Mentions("message/delivery-status")
+            && host.Users.Any(user => user.WillBeSuspended || user.Tenant.WillBeSuspended))
+        {
+            // If the sender's address is suspended, the bounce goes to the mailbox of the user who logged in.
+            back = [.. back, .. _routes.ReachFrom(submitter)];
+        }
+
         Require(
             back.Any(found => found.Address == mail.Recipient
                 || (mail.Sender is null && found.Address == host.UnknownAddress
                     && found.LastUser?.Address == mail.Recipient))
-            || (mail.Sender is null && message.User is { } submitter && submitter.Address == mail.Recipient
-                && host.Users.Any(user => user.WillBeSuspended || user.Tenant.WillBeSuspended)
-                && mail.Mentions("message/delivery-status")) // the bounce for a suspended sender goes to the login
             || reach.Concat(back).Any(found =>
                 found.Mailbox is { Script: ModelScript.Notify } user && user.FarAddress == mail.Recipient),
             "I9: a reply or bounce goes only to the sender", mail);

@@ -38,6 +38,9 @@ internal sealed partial class ModelRoutes(ModelHost host)
     /// <summary>Follows aliases, forwarding, and the redirects of scripts.</summary>
     public IEnumerable<Destination> Reach(string address) => Expand(address).SelectMany(found => Follow(found, []));
 
+    /// <summary>Follows the scripts of a mailbox, without its user's forwarding.</summary>
+    public IEnumerable<Destination> ReachFrom(ModelUser user) => Follow(new(user.Address, [], user), []);
+
     /// <summary>Forwarding and the aliases of other tenants neither give nor take the right to an address.</summary>
     public bool MayUse(ModelUser user, string address) => address.Length == 0 || address == user.Grant
         || Expand(address, [], user.Tenant).Any(found => found.Mailbox == user);

@@ -233,7 +233,10 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         string[] users = [$"ann@{name}.test", $"bob@{name}.test"];
         Array.ForEach(users, user => Node.Admin("user", "forward", user, $"gone@far-{name}.test"));
         Node.Admin(["alias", "add", $"team@{name}.test", .. users]);
-        Api.ActivateScript($"postmaster@{name}.test", $"redirect \"{users[0]}\"; redirect \"{users[1]}\";");
+        using Workplace files = new();
+        Node.Admin(
+            "sieve", "put", $"postmaster@{name}.test", "--activate",
+            files.Write("main.sieve", $"redirect \"{users[0]}\"; redirect \"{users[1]}\";"));
 
         SendFromNullSender([.. recipients.Select(local => $"{local}@{name}.test")]);
 
