@@ -12,7 +12,7 @@ namespace MailCluster.Integration.MailModel;
 [Trait("Group", "quick")]
 public sealed class MailModelTests
 {
-    private const int SeedsPerNode = 1000;
+    private const int SeedsPerNode = 2000;
     private const int SeedsAtOnce = 12;
 
     private readonly ConcurrentQueue<(ModelHost Host, Violation Violation)> _violations = [];

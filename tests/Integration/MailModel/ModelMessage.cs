@@ -79,7 +79,6 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         ModelMessage message = new(host, number, isSecondRound)
         {
             Client = client,
-            // Only ann has a password, because hashing passwords is the most expensive part of a run.
             User = client == ModelClient.User ? random.Pick(host.Tenants).Users[0] : null,
             ForgesDeliveredTo = random.Chance(6),
         };

@@ -10,7 +10,6 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 {
     private const int FirstRoundMessages = 8;
     private const int SecondRoundMessages = 3;
-    private const string UnusableHash = "{SHA}AAAAAAAAAAAAAAAAAAAAAAAAAAA=";
     private static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(120);
 
     private readonly List<ModelMessage> _messages = [];
@@ -79,8 +78,10 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         foreach (ModelTenant tenant in host.Tenants)
         {
             await node.AddDomainAsync(tenant.Domain, tenant.Domain);
-            await PutAsync($"users/{tenant.Users[0].Address}", new { password = ModelNode.Password });
-            await PutAsync($"users/{tenant.Users[1].Address}", new { hash = UnusableHash });
+            foreach (ModelUser user in tenant.Users)
+            {
+                await PutAsync($"users/{user.Address}", new { password = ModelNode.Password });
+            }
         }
 
         foreach (ModelTenant tenant in host.Tenants)
