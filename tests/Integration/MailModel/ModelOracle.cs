@@ -43,7 +43,8 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
     private static bool IsBlockedForward(ModelMessage message, SeenMail mail, Destination[] reach) =>
         mail is { Sender: null, IsInInbox: false } && reach.Any(found =>
             found is { Mailbox: null, LastUser: { } user } && user.Address == mail.Recipient
-            && (user.Blocks == message.Sender || user.Blocks == message.From));
+            && new[] { message.Sender, message.From }.Any(
+                name => name.Replace("+tag@", "@", StringComparison.Ordinal) == user.Blocks));
 
     private void Require(bool holds, string rule, object? detail)
     {
