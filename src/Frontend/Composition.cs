@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using ActorSystem = Akka.Actor.ActorSystem;
 using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
@@ -20,6 +19,7 @@ using MailCluster.Admin;
 using MailCluster.Admin.Audit;
 using MailCluster.Admin.Collections;
 using MailCluster.Admin.Dkim;
+using MailCluster.Admin.DnsRecords;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Uploads;
 using MailCluster.Cluster;
@@ -42,6 +42,7 @@ using MailCluster.Shared;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using ActorSystem = Akka.Actor.ActorSystem;
 
 namespace MailCluster.Frontend;
 
@@ -248,7 +249,11 @@ internal static class Composition
         {
             Filters = provider.GetRequiredService<DeliveryFilters>(),
             Copies = provider.GetRequiredService<LocalCopies>(),
+            RecordSubject = provider.GetRequiredService<SubjectRecorder>().RecordAsync,
         });
+        services.AddSingleton<SubjectSettingStore>().AddSingleton(provider => new SubjectRecorder(
+            provider.GetRequiredService<SubjectSettingStore>().Tenants,
+            provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<MailTrace>()));
         services.AddSingleton(provider => new MessageImporter(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<IMailboxStore>(),
             provider.GetRequiredService<DeliveryOptions>(), provider.GetRequiredService<TimeProvider>(),
@@ -260,6 +265,7 @@ internal static class Composition
     {
         services.AddJobRunner(store);
         services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
+        services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);
         services.AddSingleton(options.Audit).AddJobs<AuditLog>(log => [AuditRetention.CreateJob(log, options.Audit)]);
         services.AddJobs<MailTrace>(static trace => trace.CreateJobs());
         services.AddJobs<UnsentMailWatch>(static watch => watch.CreateJobs());

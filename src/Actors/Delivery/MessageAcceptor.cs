@@ -58,6 +58,9 @@ public sealed partial class MessageAcceptor
     /// <summary>If null, no Sieve script runs before the commit.</summary>
     internal DeliveryFilters? Filters { get; init; }
 
+    /// <summary>Adds the subject of a committed message to the trace. If null, none is recorded.</summary>
+    internal Func<AcceptedMessage, ValueTask>? RecordSubject { get; init; }
+
     /// <summary>If null, local copies get no delivery fields.</summary>
     internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
 
@@ -177,6 +180,11 @@ public sealed partial class MessageAcceptor
         if (_trace is not null)
         {
             Trace(_trace, message, isSpooled, mailboxes, filtered);
+        }
+
+        if (RecordSubject is not null)
+        {
+            await RecordSubject(message);
         }
 
         if (_answers is not null)

@@ -35,6 +35,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     /// </summary>
     private const int MessagesPerIdMax = 200;
 
+    private const int TenantsPerMessageMax = 1000;
     private const int KeysPerRead = 512;
     private const int BlocksPerRead = 32;
 
@@ -67,6 +68,18 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
             ],
             cancellationToken);
         return page with { Events = [.. page.Events.Select(what => WithQueueId(what, copies))] };
+    }
+
+    /// <summary>Reads only the blocks around the time at which the message was accepted.</summary>
+    internal async Task<(TenantId Tenant, string Subject)[]> FindSubjectsAsync(
+        BodyId message, DateTimeOffset accepted, CancellationToken cancellationToken)
+    {
+        var filter = SubjectEntry.FilterFor(message) with
+        {
+            Since = accepted - MailTrace.BlockSpan, Until = accepted + MailTrace.BlockSpan,
+        };
+        var page = await SearchAsync(filter, [], [], null, TenantsPerMessageMax, cancellationToken);
+        return [.. page.Events.Select(SubjectEntry.Read)];
     }
 
     private static TraceEvent WithQueueId(TraceEvent what, Dictionary<BodyId, BodyId> sources) =>

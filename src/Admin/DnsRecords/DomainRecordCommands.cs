@@ -7,18 +7,19 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.DnsRecords;
 
-/// <summary>The "domain dns" and "domain key" commands.</summary>
+/// <summary>The "domain dns", "domain unreachable" and "domain key" commands.</summary>
 internal static class DomainRecordCommands
 {
-    public static void AddTo(AdminCommands commands) => commands.AddToGroup("domain", Records, Keys);
+    public static void AddTo(AdminCommands commands) => commands.AddToGroup("domain", Records, Unreachable, Keys);
 
     private static Command Records(Terminal terminal, AdminTarget target)
     {
         var name = Name();
         var json = JsonOption.ForObject(terminal);
+        var zone = new Option<bool>("--zone") { Description = "Prints a zone file that DNS providers can import" };
         var command = new Command(
-            "dns", "Prints the DNS records that a domain should publish, and checks them") { name, json };
-        command.SetExamples("domain dns example.test");
+            "dns", "Prints the DNS records that a domain should publish, and checks them") { name, json, zone };
+        command.SetExamples("domain dns example.test", "domain dns example.test --zone");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var found = await client.PostAsync(
@@ -27,6 +28,12 @@ internal static class DomainRecordCommands
             if (arguments.GetValue(json))
             {
                 terminal.Json(found, DomainRecordJson.Default.DomainRecordsView);
+                return;
+            }
+
+            if (arguments.GetValue(zone) && found.Zone is not null)
+            {
+                Array.ForEach(found.Zone.TrimEnd().Split('\n'), terminal.Line);
                 return;
             }
 
@@ -42,6 +49,22 @@ internal static class DomainRecordCommands
             }
 
             CertificateCommand.WriteStates(terminal, found.Certificates);
+        });
+    }
+
+    private static Command Unreachable(Terminal terminal, AdminTarget target)
+    {
+        var json = JsonOption.ForArray(terminal);
+        var command = new Command("unreachable", "Lists the domains whose MX records do not lead here") { json };
+        command.SetExamples("domain unreachable");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            var rows = await client.ListAsync(
+                "unreachable-domains", DomainRecordJson.Default.PageMxStateView, cancellationToken);
+            json.PrintListOr(arguments, rows, DomainRecordJson.Default.MxStateView, () => terminal.Table(
+                ["Domain", "MX record", "Checked (UTC)"],
+                [.. rows.Select(static row => new[] { row.Domain, row.State, TimeText.Write(row.Checked) })],
+                "No domain is known to have a wrong MX record."));
         });
     }
 

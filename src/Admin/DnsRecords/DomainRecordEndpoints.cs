@@ -1,9 +1,10 @@
+using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.DnsRecords;
 
-/// <summary>The routes of <see cref="DomainRecordOperations"/>.</summary>
+/// <summary>The routes of <see cref="DomainRecordOperations"/> and <see cref="MxOperations"/>.</summary>
 internal static class DomainRecordEndpoints
 {
     public static void Map(RouteGroupBuilder admin)
@@ -15,6 +16,11 @@ internal static class DomainRecordEndpoints
             .Describe("checkDomainRecords", "Lists the DNS records that a domain should publish and checks them", 404)
             .WithDescription(
                 "Creates the domain's first DKIM keys. A key starts signing when this check finds its record.");
+        api.MapGet("/unreachable-domains",
+                ([Description("Only the domains of this tenant")] string? tenant, [AsParameters] PageRequest page,
+                    Caller caller, MxOperations mx, CancellationToken cancel) =>
+                    mx.ListWrongAsync(caller, tenant, page, cancel).OkAsync())
+            .Describe("listUnreachableDomains", "Lists the domains whose MX records do not lead to this host", 404);
         api.MapGet("/domains/{domain}/keys",
                 (string domain, Caller caller, DomainRecordOperations records, CancellationToken cancel) =>
                     records.ListKeysAsync(caller, domain, cancel).OkAsync())

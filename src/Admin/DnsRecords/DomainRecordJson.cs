@@ -7,4 +7,5 @@ namespace MailCluster.Admin.DnsRecords;
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(DomainRecordsView))]
 [JsonSerializable(typeof(SigningKeysView))]
+[JsonSerializable(typeof(Page<MxStateView>))]
 internal sealed partial class DomainRecordJson : JsonSerializerContext;

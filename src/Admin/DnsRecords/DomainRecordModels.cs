@@ -10,13 +10,23 @@ public sealed record DomainRecordView(
     [property: Description("The value to publish. A long TXT record may be split into several strings")] string Wanted,
     [property: Description("The value found in DNS. Empty if there is none")] string Found,
     [property: Description("right, missing, different or unknown")] string State,
-    string Why);
+    string Why)
+{
+    [Description("Such as MX, SPF, DKIM, DMARC or MTA-STS")]
+    public string? Purpose { get; init; }
+
+    [Description("True if mail is delivered without the record")]
+    public bool Optional { get; init; }
+}
 
 public sealed record DomainRecordsView(IReadOnlyList<DomainRecordView> Records)
 {
     [JsonInclude]
     [Description("The certificate state of each of the domain's names, or null if ACME is off")]
     internal IReadOnlyList<CertificateNameView>? Certificates { get; init; }
+
+    [Description("The records as a zone file, for the import of a DNS provider")]
+    public string? Zone { get; init; }
 }
 
 public sealed record SigningKeyView(

@@ -14,7 +14,8 @@ namespace MailCluster.Admin.DnsRecords;
 /// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
 internal sealed class DomainRecordOperations(
     CallerDirectory lookup, ISigningKeyStore store, DomainRecords records, MailHosts hosts, DkimKeyring keyring,
-    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates, SendingPolicy sending)
+    DomainSettingStore settings, PublicEndpoints endpoints, CertificateOperations certificates, SendingPolicy sending,
+    MxMonitor monitor)
 {
     /// <summary>
     /// Compares the domain's DNS records with the expected ones. It also creates the domain's first DKIM keys, and
@@ -41,13 +42,18 @@ internal sealed class DomainRecordOperations(
                 _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
             }
 
+            await monitor.CheckAsync([new(owned.Id, owned.Name)], MxMonitor.CheckTimeout, cancellationToken);
             return new DomainRecordsView(
             [
                 .. found.Select(static record => new DomainRecordView(
                     record.Name, record.Type, record.Wanted, record.Found,
-                    record.State.ToString().ToLowerInvariant(), record.Why)),
+                    record.State.ToString().ToLowerInvariant(), record.Why)
+                {
+                    Purpose = record.Purpose(), Optional = record.IsOptional(),
+                }),
             ])
             {
+                Zone = ZoneRecords.ToZoneFile(found),
                 Certificates = await certificates.RecheckAsync(owned, cancellationToken),
             };
         });

@@ -38,6 +38,10 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
         return page.Of(await ViewAsync([.. pools], cancellationToken), static view => view, static view => view.Name);
     }
 
+    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancellationToken) =>
+        caller.Require(Permission.ReadHost) is { } denied ? denied
+        : (await store.ListAsync(cancellationToken)).Select(static pool => pool.Name).ToArray();
+
     public async Task<Outcome<PoolView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadHost) is { } denied ? denied
         : await FindAsync(name, cancellationToken) is not { } pool ? Refusal.NotFound("pool", name)

@@ -54,7 +54,7 @@ internal sealed class QuarantineRows(
         foreach (var entry in entries)
         {
             size.Add(1);
-            SpoolSender.Trace(trace, entry.Row, TraceKind.Waiting, $"quarantined: {entry.Reason}", source);
+            SpoolSender.Trace(trace, entry.Row, TraceKind.Waiting, DeliveryOutcomes.Quarantined + entry.Reason, source);
         }
 
         metrics.Quarantine("added", entries.Count);
@@ -78,7 +78,7 @@ internal sealed class QuarantineRows(
             return false;
         }
 
-        SpoolSender.Trace(trace, row, TraceKind.Waiting, "released from the quarantine");
+        SpoolSender.Trace(trace, row, TraceKind.Waiting, DeliveryOutcomes.Released);
         delivery.Committed([released]);
         await LeftAsync(entry, "released");
         return true;

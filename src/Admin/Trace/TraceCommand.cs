@@ -8,6 +8,8 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Admin.Trace;
 
+internal readonly record struct TraceOutput(int Limit, bool AsJson, bool AsCsv);
+
 internal static class TraceCommand
 {
     private const int RowsPreset = 100;
@@ -16,6 +18,7 @@ internal static class TraceCommand
     {
         commands.Add(Make);
         commands.Add(ReportCommand.Make);
+        commands.AddToGroup("tenant", TracedMessageCommands.Subjects);
     }
 
     private static Command Make(Terminal terminal, AdminTarget target)
@@ -29,6 +32,9 @@ internal static class TraceCommand
         {
             Description = "Finds events of this sender, recipient or user, or of a whole domain",
         };
+        var sender = new Option<string?>("--from") { Description = "Finds mail from this envelope sender or domain" };
+        var recipient = new Option<string?>("--to") { Description = "Finds mail to this recipient or domain" };
+        var messages = new Option<bool>("--messages") { Description = "Lists messages and outcomes instead of events" };
         var tenant = new Option<string?>("--tenant") { Description = "Finds mail to or from this tenant's domains" };
         var reason = new Option<string?>("--reason") { Description = "Finds events whose reason has this text" };
         var kind = new Option<string?>("--event")
@@ -43,26 +49,31 @@ internal static class TraceCommand
         var command = new Command(
             "trace", "Shows what happened to messages and logins, on all nodes")
         {
-            id, messageId, address, tenant, since, until, reason, kind, limit, json, csv,
+            id, messageId, address, sender, recipient, tenant, since, until, reason, kind, messages, limit, json, csv,
         };
         command.SetExamples(
             "trace --id 1A2B", "trace --message-id '<20261218.1@example.test>'",
-            "trace --address ann@example.test --since 2h");
+            "trace --address ann@example.test --since 2h",
+            "trace --messages --from example.net --to ann@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var (from, to) = (TimeText.Value(arguments, since), TimeText.Value(arguments, until));
             WarnOfEmptyRange(terminal, from, to);
-            var query = new UrlQuery("trace")
+            var query = new UrlQuery(arguments.GetValue(messages) ? "trace/messages" : "trace")
                 .Add("id", arguments.GetValue(id))
                 .Add("messageId", arguments.GetValue(messageId))
                 .Add("address", arguments.GetValue(address))
+                .Add("sender", arguments.GetValue(sender))
+                .Add("recipient", arguments.GetValue(recipient))
                 .Add("tenant", arguments.GetValue(tenant))
                 .Add("since", from is null ? null : TimeText.ForUrl(from.Value))
                 .Add("until", to is null ? null : TimeText.ForUrl(to.Value))
                 .Add("reason", arguments.GetValue(reason))
                 .Add("event", arguments.GetValue(kind));
-            var (events, isMore) = await ReadAsync(client, query, arguments.GetValue(limit), cancellationToken);
-            Show(terminal, events, arguments.GetValue(json), arguments.GetValue(csv));
+            var output = new TraceOutput(arguments.GetValue(limit), arguments.GetValue(json), arguments.GetValue(csv));
+            var (count, isMore) = arguments.GetValue(messages)
+                ? await TracedMessageCommands.ListAsync(terminal, client, query, output, cancellationToken)
+                : await ListAsync(terminal, client, query, output, cancellationToken);
             if (isMore)
             {
                 await terminal.Error.WriteLineAsync(
@@ -70,7 +81,7 @@ internal static class TraceCommand
             }
 
             var isOneMessage = (arguments.GetValue(id) ?? arguments.GetValue(messageId)) is not null;
-            return events.Count == 0 && isOneMessage ? ExitCode.Refused : ExitCode.Done;
+            return count == 0 && isOneMessage ? ExitCode.Refused : ExitCode.Done;
         });
     }
 
@@ -78,7 +89,7 @@ internal static class TraceCommand
     {
         var limit = new Option<int>("--limit")
         {
-            Description = "Shows at most this many of the newest events",
+            Description = "Shows at most this many of the newest events or messages",
             DefaultValueFactory = _ => RowsPreset,
         };
         limit.Validators.Add(result =>
@@ -101,25 +112,26 @@ internal static class TraceCommand
         }
     }
 
-    private static async Task<(List<TraceView> Events, bool IsMore)> ReadAsync(
-        AdminClient client, UrlQuery query, int limit, CancellationToken cancellationToken)
+    private static async Task<(int Count, bool IsMore)> ListAsync(
+        Terminal terminal, AdminClient client, UrlQuery query, TraceOutput output, CancellationToken cancellationToken)
     {
         var events = new List<TraceView>();
         string? after = null;
         do
         {
-            var count = Math.Min(PageRequest.RowsMax, limit - events.Count);
+            var count = Math.Min(PageRequest.RowsMax, output.Limit - events.Count);
             var page = await client.GetAsync(
                 query.With("after", after).With("limit", count.ToString(CultureInfo.InvariantCulture)),
                 TraceJson.Default.PageTraceView, cancellationToken);
             events.AddRange(page.Items);
             after = page.Next;
         }
-        while (after is not null && events.Count < limit);
+        while (after is not null && events.Count < output.Limit);
 
         // The API returns the newest event first; people read the oldest first.
         events.Reverse();
-        return (events, after is not null);
+        Show(terminal, events, output.AsJson, output.AsCsv);
+        return (events.Count, after is not null);
     }
 
     private static void Show(Terminal terminal, List<TraceView> events, bool asJson, bool asCsv)

@@ -7,4 +7,6 @@ namespace MailCluster.Admin.Trace;
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(Page<TraceView>))]
 [JsonSerializable(typeof(ReportView))]
+[JsonSerializable(typeof(TracedMessagePage))]
+[JsonSerializable(typeof(TraceSettings))]
 internal sealed partial class TraceJson : JsonSerializerContext;

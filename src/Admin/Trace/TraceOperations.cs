@@ -27,6 +27,8 @@ internal sealed class TraceOperations(
         (TraceKind.Erased, "erased"), (TraceKind.Sent, "sent"), (TraceKind.Returned, "returned"),
     ];
 
+    public static bool IsEvent(string name) => Names.Any(one => one.Name == name);
+
     public async Task<Outcome<Page<TraceView>>> ListAsync(
         Caller caller, TraceRequest request, PageRequest page, CancellationToken cancellationToken)
     {
@@ -41,8 +43,7 @@ internal sealed class TraceOperations(
             return PageRequest.InvalidAfter;
         }
 
-        var filter = Parse(request);
-        filter = filter.IsRefused ? filter : await ResolveAsync(caller, request, filter.Value, cancellationToken);
+        var filter = await FilterAsync(caller, request, cancellationToken);
         if (filter.IsRefused)
         {
             return filter.Refusal;
@@ -51,22 +52,45 @@ internal sealed class TraceOperations(
         var found = await trace.FindAsync(
             filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
         var views = new List<TraceView>(found.Events.Length);
-        var own = caller.Tenant is { } tenant ? await owners.ListAsync(tenant, cancellationToken) : [];
+        var show = await ViewerAsync(caller, cancellationToken);
         foreach (var what in found.Events)
         {
-            var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
-            if (caller.Tenant is null)
+            if (await show(what) is { } view
+                && (caller.Tenant is null || request.Reason is null || view.Reason is not null))
             {
-                views.Add(View(what, mailbox?.Address));
-            }
-            else if (ForTenant(View(what, mailbox?.Address), own) is { } visible
-                && (request.Reason is null || visible.Reason is not null))
-            {
-                views.Add(visible);
+                views.Add(view);
             }
         }
 
         return new Page<TraceView>(views, found.Next?.ToString());
+    }
+
+    /// <summary>Turns a request into a filter that is limited to the caller's tenant.</summary>
+    public async Task<Outcome<TraceFilter>> FilterAsync(
+        Caller caller, TraceRequest request, CancellationToken cancellationToken)
+    {
+        var filter = Parse(request);
+        if (filter.IsRefused)
+        {
+            return filter;
+        }
+
+        var recipient = request.Recipient is { } to ? await lookup.FindUserAsync(caller, to, cancellationToken) : null;
+        return await ResolveAsync(
+            caller, request, filter.Value with { RecipientMailbox = recipient?.Id.Mailbox }, cancellationToken);
+    }
+
+    /// <summary>Returns a function that gives the part of an event that the caller may see, or null.</summary>
+    public async Task<Func<TraceEvent, ValueTask<TraceView?>>> ViewerAsync(
+        Caller caller, CancellationToken cancellationToken)
+    {
+        var own = caller.Tenant is { } tenant ? await owners.ListAsync(tenant, cancellationToken) : null;
+        return async what =>
+        {
+            var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
+            var view = View(what, mailbox?.Address);
+            return own is null ? view : ForTenant(view, own);
+        };
     }
 
     /// <param name="day">A day in UTC, or null for the last 24 hours.</param>
@@ -102,6 +126,8 @@ internal sealed class TraceOperations(
             Until = request.Until,
             Reason = request.Reason,
             Address = request.Address,
+            Sender = request.Sender?.TrimStart('@'),
+            Recipient = request.Recipient?.TrimStart('@'),
         };
         if (request.Id is { } id)
         {

@@ -12,7 +12,9 @@ internal readonly record struct TraceRequest(
     [property: Description("Text that the reason contains, such as 5.1.1 or unknown")] string? Reason,
     [property: Description(TraceRequest.Events)] string? Event,
     [property: Description("The Message-ID header of a message, with or without angle brackets")]
-    string? MessageId)
+    string? MessageId,
+    [property: Description("The envelope sender, or its domain")] string? Sender = null,
+    [property: Description("A recipient, or its domain")] string? Recipient = null)
 {
     public const string Events =
         "delivered, waiting, refused, fetched, removed, login-failed, erased, sent or returned";

@@ -59,6 +59,18 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         return records.ToImmutable();
     }
 
+    /// <summary>Checks whether senders find this host. Without MX they use the domain itself (RFC 5321 §5.1).</summary>
+    internal async ValueTask<RecordState> CheckReceivingAsync(
+        string domain, MailHosts hosts, CancellationToken cancellationToken)
+    {
+        domain = DomainName.ToAscii(domain);
+        var (ours, areKnown) = await AddressesAsync(hosts.Names, cancellationToken).ConfigureAwait(false);
+        var state = (await ExchangersAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false)).State;
+        var isFound = state != RecordState.Missing ? state == RecordState.Right
+            : await IsOursAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false);
+        return isFound == true ? RecordState.Right : isFound is null || !areKnown ? RecordState.Unknown : state;
+    }
+
     private async ValueTask<PublishedRecord> ExchangersAsync(
         string domain, ImmutableArray<string> names, ImmutableArray<IPAddress> ours,
         CancellationToken cancellationToken)

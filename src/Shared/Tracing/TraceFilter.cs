@@ -54,6 +54,18 @@ public sealed record TraceFilter
     /// <summary>The event must belong to one of these messages.</summary>
     internal ImmutableArray<BodyId>? Messages { get; init; }
 
+    /// <summary>An address or domain that the envelope sender must match.</summary>
+    internal string? Sender { get; init; }
+
+    /// <summary>An address or domain that the recipient or the forwarding target must match.</summary>
+    internal string? Recipient { get; init; }
+
+    /// <summary>The mailbox of <see cref="Recipient"/>, which also gets mail through aliases.</summary>
+    internal MailboxId? RecipientMailbox { get; init; }
+
+    /// <summary>Leaves out logins, and everything that happens to a message after its delivery.</summary>
+    internal bool IsDeliveryOnly { get; init; }
+
     /// <summary>Checks a block's Bloom filter. Returns false if no event in the block can match.</summary>
     public bool MayTakeOf(TraceKeys keys) =>
         (Message is not { } message || keys.MayHave(TraceKeys.Of(message)))
@@ -61,6 +73,9 @@ public sealed record TraceFilter
         && (Messages is not { } messages || messages.Any(one => keys.MayHave(TraceKeys.Of(one))))
         && (Address is null || keys.MayHave(TraceKeys.Of(Address))
             || (Mailbox is { } mailbox && keys.MayHave(TraceKeys.Of(mailbox))))
+        && (Sender is null || keys.MayHave(TraceKeys.Of(Sender)))
+        && (Recipient is null || keys.MayHave(TraceKeys.Of(Recipient))
+            || (RecipientMailbox is { } reached && keys.MayHave(TraceKeys.Of(reached))))
         && (_domainKeys is null || Array.Exists(_domainKeys, keys.MayHave));
 
     /// <summary>Checks the criteria that can be tested without decoding the event's strings.</summary>
@@ -72,6 +87,10 @@ public sealed record TraceFilter
 
     public bool Takes(in TraceEvent what) =>
         (Address is null || (Mailbox is { } mailbox && mailbox == what.Mailbox) || Names(what, Address))
+        && (Sender is null || Is(what.Sender, Sender))
+        && (Recipient is null || RecipientMailbox == what.Mailbox || Is(what.Recipient, Recipient)
+            || Is(TraceForwarding.TargetOf(what), Recipient))
+        && (!IsDeliveryOnly || DeliveryOutcomes.IsDeliveryStep(what))
         && (_domains is null || IsOwn(what.Recipient) || IsOwn(what.Sender) || IsOwn(what.User)
             || IsOwn(TraceForwarding.TargetOf(what)))
         && (MessageId is null || MessageId.Equals(what.Reason, StringComparison.OrdinalIgnoreCase))

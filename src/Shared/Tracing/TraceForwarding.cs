@@ -16,4 +16,9 @@ internal static class TraceForwarding
         what.Reason.StartsWith(Prefix, StringComparison.Ordinal)
         && what.Reason.IndexOf(Separator, StringComparison.Ordinal) is > 0 and var end
             ? what.Reason[Prefix.Length..end] : "";
+
+    public static string WithoutTarget(string reason) =>
+        reason.StartsWith(Prefix, StringComparison.Ordinal)
+        && reason.IndexOf(Separator, StringComparison.Ordinal) is > 0 and var end
+            ? reason[(end + Separator.Length)..] : reason;
 }

@@ -76,6 +76,7 @@ internal static class OwnedTables
         new("alias_target", "folded", IsAddress: true),
         new("alias", "folded", IsAddress: true),
         new("domain_setting", "name"),
+        new("domain_mx", "name"),
         new("signing_key", "selector", IsByName: true),
         new("certificate", "subject"),
         new("certificate_key", "subject"),
@@ -85,7 +86,7 @@ internal static class OwnedTables
     public static readonly IReadOnlyList<string> OfTenant =
     [
         "administrator", "api_token", "domain_claim", "tenant_directory", "sieve_script", "tenant_sender",
-        "tenant_quarantine", "tenant_sending",
+        "tenant_quarantine", "tenant_sending", "tenant_trace",
     ];
 
     /// <summary>Tables that have a mailbox or domain column, but whose rows are not deleted with their owner.</summary>

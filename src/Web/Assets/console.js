@@ -79,6 +79,19 @@ document.addEventListener("change", ({ target }) => {
   }
 });
 
+// Fills a field's list with the names that contain its text, once typing pauses.
+document.addEventListener("input", async ({ target }) => {
+  if (target.dataset?.suggest) {
+    const text = target.value;
+    await new Promise((resolve) => setTimeout(resolve, 250));
+    const url = `${target.dataset.suggest}?q=${encodeURIComponent(text)}`;
+    const response = text === target.value && await fetch(url, { redirect: "error" }).catch(() => null);
+    if (response?.ok && text === target.value) {
+      target.list.replaceChildren(...(await response.text()).split("\n").map((name) => new Option("", name)));
+    }
+  }
+});
+
 // The back button restores a page as it was left.
 addEventListener("pageshow", () => document.querySelectorAll("form[data-busy]").forEach((f) => setBusy(f, false)));
 

@@ -3,44 +3,70 @@ using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Layout;
 
+/// <param name="Path">For a user, domain or tenant, it is appended to the path of the first page.</param>
+/// <param name="Needs">The link is hidden from callers without this permission.</param>
+internal sealed record PageLink(string Title, string Path, Permission? Needs = null)
+{
+    /// <summary>The link is also marked on pages whose path starts with this.</summary>
+    public string Below { get; init; } = Path;
+
+    public bool IsShown(Caller caller) => Needs is not { } permission || caller.May(permission);
+}
+
+/// <summary>An entry of the menu. It leads to its first page, and each of its pages has tabs for the others.</summary>
 /// <param name="IsShown">Only tidies the menu. The operations behind a page decide who may use it.</param>
-/// <param name="Below">The entry is also marked on pages whose path starts with this.</param>
 internal sealed record MenuEntry(
-    string Section, string Title, string Icon, string Path, Func<Caller, bool> IsShown, string? Below = null);
+    string Section, string Title, string Icon, Func<Caller, bool> IsShown, PageLink[] Pages)
+{
+    public MenuEntry(
+        string section, string title, string icon, string path, Func<Caller, bool> isShown, string? below = null)
+        : this(section, title, icon, isShown, [new(title, path) { Below = below ?? path }])
+    {
+    }
 
-/// <param name="Path">Appended to the path of the first tab.</param>
-/// <param name="Needs">The tab is hidden from callers without this permission.</param>
-internal sealed record Tab(string Title, string Path, Permission Needs);
+    public string PathFor(Caller caller) => Pages.First(page => page.IsShown(caller)).Path;
+}
 
-/// <summary>The menu, and the tabs of a user, a domain and a tenant.</summary>
+/// <summary>A tab of a user, domain or tenant. It leads to its first page, which links to the others.</summary>
+internal sealed record Tab(string Title, PageLink[] Pages);
+
+/// <summary>The menu, which must fit a screen of 1280 by 800 pixels, and at most five tabs for each object.</summary>
 internal static class Navigation
 {
     public static readonly MenuEntry[] Menu =
     [
-        new("Service", "Overview", "home", "/overview", ReadsHost),
-        new("Service", "Cluster", "server", "/cluster", ReadsHost),
-        new("Service", "Queue", "queue", "/queue", ReadsHost),
-        new("Service", "Junk control", "shield", "/junk-control", ReadsHost),
-        new("Service", "Outgoing mail", "send", "/sending", ReadsHost),
-        new("Service", "Source pools", "globe", "/pools", ReadsHost),
-        new("Service", "Top sources", "pulse", "/sources", ReadsHost),
-        new("Service", "Host filters", "filter", "/filters", ReadsHost),
-        new("Service", "Restore", "restore", "/restores", ReadsHost),
-
+        new("Manage", "Overview", "home", "/overview", ReadsHost),
         new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
         new("Manage", "Tenants", "building", "/tenants", ReadsHost, "/tenant"),
-        new("Manage", "Domains", "globe", "/domains", ReadsTenant, "/domain"),
-        new("Manage", "Pending domains", "clock", "/pending-domains", ReadsTenant),
+        new("Manage", "Domains", "globe", ReadsTenant,
+        [
+            new("Domains", "/domains") { Below = "/domain" },
+            new("Unreachable", "/domains/unreachable"),
+            new("Pending domains", "/pending-domains"),
+            new("Certificates", "/certificates") { Below = "/certificate" },
+        ]),
         new("Manage", "Users", "users", "/users", ReadsTenant, "/user"),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
-        new("Manage", "Certificates", "certificate", "/certificates", ReadsTenant, "/certificate"),
-        new("Manage", "Quarantine", "warning", "/quarantine", caller => caller.May(Permission.ReadAccess)),
-        new("Manage", "Message trace", "search", "/trace", ReadsTenant),
         new("Manage", "Usage", "chart", "/usage", ReadsTenant),
 
-        new("Access", "Administrators", "user", "/administrators", caller => caller.May(Permission.ReadAccess)),
-        new("Access", "API tokens", "key", "/tokens", caller => caller.May(Permission.ReadAccess)),
-        new("Access", "Audit log", "list", "/audit", ReadsTenant),
+        new("Mail", "Message trace", "search", ReadsTenant,
+            [new("Messages", "/trace"), new("Events and logins", "/trace/events")]),
+        new("Mail", "Queue", "queue", "/queue", ReadsHost),
+        new("Mail", "Quarantine", "warning", "/quarantine", caller => caller.May(Permission.ReadAccess)),
+        new("Mail", "Incoming mail", "shield", ReadsHost,
+            [new("Junk control", "/junk-control"), new("Host filters", "/filters"), new("Top sources", "/sources")]),
+        new("Mail", "Outgoing mail", "send", ReadsHost, [new("Settings", "/sending"), new("Source pools", "/pools")]),
+
+        new("System", "Cluster and restore", "server", ReadsHost,
+            [new("Cluster", "/cluster"), new("Restore", "/restores")]),
+        new("System", "Access and audit", "key", ReadsTenant,
+        [
+            new("Administrators", "/administrators", Permission.ReadAccess),
+            new("API tokens", "/tokens", Permission.ReadAccess),
+            new("Audit log", "/audit"),
+        ]),
+        new("System", "My account", "user", caller => !IsUser(caller),
+            [new("Password", "/account/password"), new("Second factor", "/account/second-factor")]),
 
         new("Mailbox", "Overview", "mail", "/user", IsUser),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
@@ -52,8 +78,8 @@ internal static class Navigation
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
         new("Mailbox", "Export", "download", "/user/export", IsUser),
 
-        new("Account", "Password", "lock", "/account/password", _ => true),
-        new("Account", "Second factor", "shield", "/account/second-factor", _ => true),
+        new("Account", "Password", "lock", "/account/password", IsUser),
+        new("Account", "Second factor", "shield", "/account/second-factor", IsUser),
         new("Account", "App passwords", "device", "/user/app-passwords", IsUser),
         new("Account", "Recent logins", "clock", "/user/logins", IsUser),
         new("Account", "Open sessions", "pulse", "/user/sessions", IsUser),
@@ -62,56 +88,72 @@ internal static class Navigation
 
     public static readonly Tab[] UserTabs =
     [
-        new("Overview", "", Permission.ReadMailbox),
-        new("Password", "/password", Permission.ResetPassword),
-        new("Second factor", "/second-factor", Permission.ReadMailbox),
-        new("App passwords", "/app-passwords", Permission.ReadMailbox),
-        new("Forwarding", "/forwarding", Permission.ReadMailbox),
-        new("Filters", "/filters", Permission.ReadMailbox),
-        new("Out of office", "/reply", Permission.ReadMailbox),
-        new("Senders", "/senders", Permission.ReadMailbox),
-        new("Calendars", "/calendars", Permission.ReadMailbox),
-        new("Sending", "/sending", Permission.ReadMailbox),
-        new("Removed mail", "/removed", Permission.ReadMailbox),
-        new("Logins", "/logins", Permission.ReadMailbox),
-        new("Client settings", "/clients", Permission.ReadMailbox),
-        new("Sessions", "/sessions", Permission.ReadMailbox),
-        new("Export", "/export", Permission.ChangeMailbox),
-        new("Rename", "/rename", Permission.ChangeTenant),
+        new("Overview", [new("Summary", ""), new("Client settings", "/clients")]),
+        new("Mail",
+        [
+            new("Forwarding", "/forwarding"),
+            new("Filters", "/filters"),
+            new("Out of office", "/reply"),
+            new("Senders", "/senders"),
+            new("Sending", "/sending"),
+        ]),
+        new("Security",
+        [
+            new("Password", "/password", Permission.ResetPassword),
+            new("Second factor", "/second-factor"),
+            new("App passwords", "/app-passwords"),
+            new("Logins", "/logins"),
+            new("Sessions", "/sessions"),
+        ]),
+        new("Calendars", [new("Calendars", "/calendars")]),
+        new("Manage",
+        [
+            new("Removed mail", "/removed"),
+            new("Export", "/export", Permission.ChangeMailbox),
+            new("Rename", "/rename", Permission.ChangeTenant),
+        ]),
     ];
 
     public static readonly Tab[] DomainTabs =
     [
-        new("DNS records", "", Permission.ReadTenant),
-        new("DKIM keys", "/keys", Permission.ReadTenant),
-        new("MTA-STS", "/mta-sts", Permission.ReadTenant),
-        new("Relay", "/relay", Permission.ReadTenant),
-        new("Sending", "/sending", Permission.ReadTenant),
-        new("Settings", "/settings", Permission.ReadTenant),
-        new("Removed users", "/removed", Permission.ReadTenant),
-        new("Rename or move", "/rename", Permission.ChangeHost),
+        new("DNS", [new("DNS records", ""), new("DKIM keys", "/keys"), new("MTA-STS", "/mta-sts")]),
+        new("Relay", [new("Relay", "/relay")]),
+        new("Sending", [new("Sending", "/sending")]),
+        new("Manage",
+        [
+            new("Settings", "/settings"),
+            new("Removed users", "/removed"),
+            new("Rename or move", "/rename", Permission.ChangeHost),
+        ]),
     ];
 
     public static readonly Tab[] TenantTabs =
     [
-        new("Overview", "", Permission.ReadTenant),
-        new("Limits", "/limits", Permission.ChangeHost),
-        new("Sending", "/sending", Permission.ReadTenant),
-        new("Security", "/security", Permission.ReadTenant),
-        new("Senders", "/senders", Permission.ReadTenant),
-        new("Quarantine", "/quarantine", Permission.ReadTenant),
-        new("Filters", "/filters", Permission.ReadTenant),
-        new("Directory", "/directory", Permission.ReadTenant),
-        new("Export", "/export", Permission.ChangeTenant),
-        new("Rename", "/rename", Permission.ChangeHost),
+        new("Overview", [new("Summary", ""), new("Limits", "/limits", Permission.ChangeHost)]),
+        new("Mail",
+        [
+            new("Sending", "/sending"),
+            new("Senders", "/senders"),
+            new("Quarantine", "/quarantine"),
+            new("Filters", "/filters"),
+            new("Trace subjects", "/trace"),
+        ]),
+        new("Security", [new("Second factor", "/security")]),
+        new("Directory", [new("Directory", "/directory")]),
+        new("Manage",
+            [new("Export", "/export", Permission.ChangeTenant), new("Rename", "/rename", Permission.ChangeHost)]),
     ];
 
-    public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).Path);
+    public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).PathFor(caller));
 
     /// <summary>Returns the entry that is marked as the current one, or null.</summary>
     public static MenuEntry? Current(Caller caller, string path) => Menu
-        .Where(entry => entry.IsShown(caller) && path.StartsWith(entry.Below ?? entry.Path, StringComparison.Ordinal))
-        .MaxBy(entry => (entry.Below ?? entry.Path).Length);
+        .Where(entry => entry.IsShown(caller) && Closest(entry.Pages, path) is not null)
+        .MaxBy(entry => Closest(entry.Pages, path)!.Below.Length);
+
+    /// <summary>Returns the link to the page with this path, or else to the nearest page above it.</summary>
+    public static PageLink? Closest(IEnumerable<PageLink> pages, string path) =>
+        pages.Where(page => path.StartsWith(page.Below, StringComparison.Ordinal)).MaxBy(page => page.Below.Length);
 
     public static string TitleOf(Role role) => role switch
     {

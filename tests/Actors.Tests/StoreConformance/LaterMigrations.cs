@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoSubjectsAndMx +
         UndoRecovery +
         UndoJobs +
         UndoOrigin +
@@ -44,6 +45,8 @@ internal static class LaterMigrations
 
     /// <summary>This comes last, because SQLite alters no table while a trigger names a missing one.</summary>
     private const string UndoCounters = "DROP TABLE counter; ";
+
+    private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
 
     private const string UndoRecovery = "DROP TABLE body_walk; DROP TABLE IF EXISTS store_rollback; ";
 

@@ -60,6 +60,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "tenants/t/senders", """{"action":"block","senders":["bulk.test"]}"""),
         ("POST", $"users/{Ann}/senders", """{"action":"allow","senders":["a@far.test"]}"""),
         ("PUT", "tenants/t/quarantine", """{"enabled":false,"keepFor":"7d"}"""),
+        ("PUT", "tenants/t/trace", """{"subjects":false}"""),
         ("POST", "domains/json.test/relay/test", """{"recipient":"old"}"""),
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),
         ("PUT", "tenants/put", """{"suspended":false,"totalStorage":"1G","maxUsers":"1","searchIndex":true}"""),
@@ -141,6 +142,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     [InlineData("reports/daily?day=9999-12-31", 400)]
     [InlineData("reports/daily?day=0001-01-01", 400)]
     [InlineData("usage?tenant=a%00b", 400)]
+    [InlineData("trace/messages?after=9223372036854775807-0-2147483647", 200)]
+    [InlineData("trace/messages?event=sent", 400)]
     [InlineData("trace?messageId=%3C%3E", 400)]
     public async Task An_extreme_query_value_is_not_a_server_error(string path, int status) =>
         Assert.Equal(status, (await SendAsync("GET", path, "")).Status);

@@ -151,6 +151,13 @@ internal static class RoleTable
         new("POST queue/{id}/release", Who.Host) { Path = "queue/1/release", Status = 404 },
         new("POST queue/{id}/remove", Who.Host) { Path = "queue/1/remove", Status = 404 },
         new("GET trace", Who.ReadTenant) { Path = "trace?tenant={tenant}" },
+        new("GET trace/messages", Who.ReadTenant) { Path = "trace/messages?tenant={tenant}" },
+        new("GET tenants/{name}/trace", Who.ReadTenant) { Path = "tenants/{tenant}/trace" },
+        new("PUT tenants/{name}/trace", Who.ChangeTenant, "trace.set", """{"subjects":true}""")
+        {
+            Path = "tenants/{tenant}/trace",
+        },
+        new("GET unreachable-domains", Who.ReadTenant) { Path = "unreachable-domains?tenant={tenant}" },
         new("GET reports/daily", Who.ReadHost),
         new("GET store", Who.ReadHost),
         new("POST store/move", Who.Host, "store.move") { Path = "store/move?to=database" },

@@ -26,10 +26,12 @@ internal static class Showcase
         foreach ((string name, string users) in others)
         {
             ConsoleTenant other = await site.AddTenantAsync($"Example {name}", $"{name.ToLowerInvariant()}.example");
+            site.Dns.AddExchanger(other.Domain, 10, "mx1.example.test");
             await site.ApiAsync(
                 HttpMethod.Patch, $"tenants/{other.Name}", new { maxUsers = users, totalStorage = "5G" });
         }
 
+        await site.ApiAsync(HttpMethod.Put, $"tenants/{tenant.Name}/trace", new { subjects = true });
         ConsoleMail.Deliver(site.Node, tenant.User, bytes: 1_500_000);
         ConsoleMail.Deliver(site.Node, $"accounts@{tenant.Domain}", "invoices@supplier.example", 3_600_000);
         ConsoleMail.Misaddress(site.Node, $"sales@{tenant.Domain}");

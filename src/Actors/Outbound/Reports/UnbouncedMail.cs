@@ -73,7 +73,7 @@ internal sealed class UnbouncedMail(
             SpoolSender.Trace(trace, row, TraceKind.Waiting, row.Remote switch
             {
                 null => $"kept in the mailbox: {Reason}",
-                { IsQuarantined: true } => $"quarantined: {Reason}",
+                { IsQuarantined: true } => DeliveryOutcomes.Quarantined + Reason,
                 _ => row.LastError!,
             });
         }

@@ -3,7 +3,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Remote;
 using MailCluster.Remote.Signing;
-using MailCluster.Shared.Mime;
 using MimeKit;
 
 namespace MailCluster.Frontend.Edge.JunkControl;
@@ -18,7 +17,6 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
     private const int HeaderOctetsMax = 512 * 1024;
     private const int FieldOctetsMax = 8 * 1024;
     private const int AuthorsMax = 10;
-    private const int TextLengthMax = 300;
 
     /// <summary>True for the content type of a DSN (RFC 3464 §2, RFC 6533 §4).</summary>
     public bool IsDeliveryReport { get; private init; }
@@ -50,13 +48,13 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
                 var addresses = InternetAddressList.TryParse(value.ToArray(), out var list) ? list.Mailboxes : [];
                 summary = summary with
                 {
-                    Author = Text(value),
+                    Author = FieldPreview.Of(value),
                     Authors = [.. summary.Authors, .. addresses.Take(AuthorsMax).Select(static one => one.Address)],
                 };
             }
             else if (header.Is(i, "Subject"u8))
             {
-                summary = summary with { Subject = Text(value) };
+                summary = summary with { Subject = FieldPreview.Of(value) };
             }
             else if (header.Is(i, "Content-Type"u8))
             {
@@ -69,7 +67,7 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
                 };
             }
             else if (header.Is(i, "X-Virus-Status"u8)
-                && Text(value).StartsWith("Infected", StringComparison.OrdinalIgnoreCase))
+                && FieldPreview.Of(value).StartsWith("Infected", StringComparison.OrdinalIgnoreCase))
             {
                 summary = summary with { IsInfected = true };
             }
@@ -77,8 +75,4 @@ internal sealed record MessageSummary(ImmutableArray<string> Authors, string Aut
 
         return summary;
     }
-
-    private static string Text(ReadOnlySpan<byte> value) => string.Concat(
-        EncodedWords.Decode(FieldText.Unfold(value)).EnumerateRunes().Take(TextLengthMax)
-            .Select(static rune => System.Text.Rune.IsControl(rune) ? " " : rune.ToString()));
 }

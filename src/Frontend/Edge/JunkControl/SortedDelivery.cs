@@ -135,7 +135,7 @@ internal sealed class SortedDelivery(
             trace.Add(new TraceEvent(
                 default, TraceKind.Waiting, message.Body, to.Mailboxes.FirstOrDefault(), message.Octets, message.Source,
                 TraceHeaders.AddressOf(message.Envelope.From), TraceHeaders.AddressOf(to.Path),
-                Reason: $"{(isJunk ? "junk" : "not junk")}: {reason}"));
+                Reason: (isJunk ? DeliveryOutcomes.Junk : DeliveryOutcomes.NotJunk) + reason));
         }
     }
 }

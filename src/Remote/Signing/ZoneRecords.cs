@@ -1,0 +1,60 @@
+namespace MailCluster.Remote.Signing;
+
+/// <summary>Presents a domain's DNS records by purpose and in zone file syntax.</summary>
+internal static class ZoneRecords
+{
+    /// <summary>The longest string in a TXT record (RFC 1035 §3.3). Receivers join the strings of a record.</summary>
+    private const int StringLengthMax = 255;
+
+    /// <summary>Mail is delivered without MTA-STS, TLS reports and the records for mail clients.</summary>
+    public static bool IsOptional(this PublishedRecord record) =>
+        record.Type is "SRV" or "CNAME" || record.IsMtaSts()
+        || record.Name.StartsWith("_smtp._tls.", StringComparison.Ordinal);
+
+    public static bool IsMtaSts(this PublishedRecord record) =>
+        record.Name.StartsWith("_mta-sts.", StringComparison.Ordinal);
+
+    public static string Purpose(this PublishedRecord record) => (record.Type, record.Name.Split('.')[0]) switch
+    {
+        ("MX", _) => "MX",
+        ("TXT", "_dmarc") => "DMARC",
+        ("TXT", "_mta-sts") => "MTA-STS",
+        ("TXT", "_smtp") => "TLS reports",
+        ("TXT", _) => record.Name.Contains("._domainkey.", StringComparison.Ordinal) ? "DKIM" : "SPF",
+        (_, "mta-sts") => "MTA-STS policy",
+        (_, "autoconfig") => "Thunderbird setup",
+        (_, "autodiscover" or "_autodiscover") => "Outlook setup",
+        (_, "_imap" or "_imaps") => "IMAP setup",
+        (_, "_pop3" or "_pop3s") => "POP3 setup",
+        (_, "_caldavs") => "Calendar setup",
+        (_, "_carddavs") => "Contacts setup",
+        _ => "SMTP setup",
+    };
+
+    /// <summary>Writes the records for the import of a DNS provider (RFC 1035 §5.1; $TTL is RFC 2308 §4).</summary>
+    public static string ToZoneFile(IEnumerable<PublishedRecord> records)
+    {
+        List<string> lines = ["; Add these records to the domain's zone. They are not a whole zone.", "$TTL 3600"];
+        foreach (var record in records.OrderBy(IsOptional))
+        {
+            lines.Add($"\n; {record.Purpose()} ({(record.IsOptional() ? "optional" : "required")})");
+            if (record is { State: RecordState.Right, Type: "TXT" or "CNAME" } && record.Found != record.Wanted)
+            {
+                // A second SPF or DMARC record would void the first, and a CNAME cannot stand beside an address.
+                lines.AddRange("; Keep the published record, which is as good as:", $"; {record.ToZoneLines()}");
+                continue;
+            }
+
+            lines.AddRange(record.State == RecordState.Different ? ["; Replace the record that is published."] : []);
+            lines.Add(record.ToZoneLines());
+        }
+
+        return string.Join('\n', lines) + "\n";
+    }
+
+    /// <summary>The wanted record in zone file syntax; one line for each MX host.</summary>
+    public static string ToZoneLines(this PublishedRecord record) => record.Type == "TXT"
+        ? $"{record.Name}. IN TXT "
+            + string.Join(' ', record.Wanted.Chunk(StringLengthMax).Select(static part => $"\"{new string(part)}\""))
+        : string.Join('\n', record.Wanted.Split(" | ").Select(value => $"{record.Name}. IN {record.Type} {value}"));
+}

@@ -1,0 +1,41 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Stores which tenants have the trace record their subjects. All nodes are notified of a change.</summary>
+internal sealed class SubjectSettingStore : IDisposable
+{
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
+
+    private readonly ISqlEngine _engine;
+
+    public SubjectSettingStore(ISqlEngine engine, TimeProvider time)
+    {
+        _engine = engine;
+        Tenants = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        engine.LimitsChanged += Tenants.Clear;
+    }
+
+    public OwnerCache Tenants { get; }
+
+    public async Task SetAsync(TenantId tenant, bool isOn, CancellationToken cancellationToken)
+    {
+        var sql = isOn ? "INSERT INTO tenant_trace (tenant) SELECT id FROM tenant WHERE id = $1 ON CONFLICT DO NOTHING"
+            : "DELETE FROM tenant_trace WHERE tenant = $1";
+        await _engine.ChangeAsync(
+            session => session.RunAsync(sql, tenant.Value), static rows => new ChangeNotice(null, Limits: rows > 0),
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    public void Dispose() => _engine.LimitsChanged -= Tenants.Clear;
+
+    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
+        static session => session.NumberAsync("SELECT max(tenant) FROM tenant_trace"), CancellationToken.None)
+        .ConfigureAwait(false) is not null;
+
+    private ValueTask<ImmutableArray<long>> FilterAsync(long[] tenants) => _engine.ReadAsync(
+        session => session.NumbersAsync("SELECT tenant FROM tenant_trace WHERE tenant = ANY ($1)", tenants),
+        CancellationToken.None);
+}
