@@ -5,7 +5,7 @@
 #   ./test.sh --seeds N [--from S] | --seed S [--trace]
 #
 # Without options it runs the quick tier: unit tests, single-node integration tests, one kill -9 test and one
-# three-node test. Seeded histories then play a fifth of their seeds.
+# three-node test. Seeded histories then play a fifth of their seeds, and store suites run on SQLite only.
 #
 #   --full              run the quick tier, the analyzers and all slow groups
 #   --group GROUP       run only this slow group, or "quick" for the integration tests of the quick tier
@@ -32,7 +32,7 @@ feature_groups=(crashes imports browsers console certificates directories filter
   objects tls)
 cluster_groups=(cluster failover)
 release_groups=(upgrades packages)
-integration_groups=("${feature_groups[@]}" load "${cluster_groups[@]}" "${release_groups[@]}")
+integration_groups=(operations "${feature_groups[@]}" load "${cluster_groups[@]}" "${release_groups[@]}")
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
@@ -117,8 +117,8 @@ wait "$installing"
 read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests Simulation | tr + ' ')"
 read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
 read -ra foreground <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
-  Frontend.Tests Deployment quick | tr + ' ') $(selected "${feature_groups[@]}") $(selected "${cluster_groups[@]}") \
-  $(selected load kubernetes fuzz | tr + ' ')"
+  Frontend.Tests Deployment | tr + ' ') $(selected quick operations) $(selected "${feature_groups[@]}") \
+  $(selected "${cluster_groups[@]}") $(selected load kubernetes fuzz | tr + ' ')"
 read -ra release <<<"$(selected "${release_groups[@]}")"
 runs=("${background[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
 for name in "${runs[@]}"; do

@@ -24,7 +24,7 @@ needs() {
     Calendars.Tests) echo /usr/lib/python3/dist-packages/dateutil:python3-dateutil ;;
     Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;
     Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
-    quick)
+    quick | operations)
       echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus
       echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer

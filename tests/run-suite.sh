@@ -42,6 +42,7 @@ run_xunit() {
   local program=tests/$1/bin/Release/net10.0/MailCluster.$1 xml=$results.xml code=0
   shift
   [ -z "$filter" ] || set -- "$@" -method "*$filter*"
+  [ "${MAILCLUSTER_TIER:-}" != quick ] || set -- "$@" -class- '*.Postgres*'
   rm -f "$xml"
   timeout -k 10 "$time_limit" "$program" -noLogo -noColor "$@" -xml "$xml" || code=$?
   if [ ! -s "$xml" ]; then
@@ -104,8 +105,9 @@ run_analyzers() {
   fi
 }
 
+# run_groups [ARGUMENT]...
 run_groups() {
-  local group arguments=() counts=(0 0 0)
+  local group arguments=("$@") counts=(0 0 0)
   for group in ${suite//+/ }; do arguments+=(-trait "Group=$group"); done
   if [[ $suite == *objects* ]]; then
     run_xunit Actors.Tests -trait Group=objects
@@ -132,7 +134,7 @@ case $suite in
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
-  quick) run_xunit Integration -trait Group=quick -trait- Group=crashes ;; # a quick class may have slow crash tests
+  quick | operations | quick+operations) run_groups -trait- Group=crashes ;; # these classes may have slow crash tests
   *) run_groups ;;
 esac
 

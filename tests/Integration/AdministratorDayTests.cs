@@ -10,7 +10,7 @@ namespace MailCluster.Integration;
 /// Follows the manual and --help through an administrator's day: an upgrade, the migration of three tenants, a
 /// certificate renewal, a complaint, a password reset and a test restore.
 /// </summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class AdministratorDayTests : IDisposable
 {
     private const string Sender = "sender@elsewhere.test";

@@ -6,7 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Messages come back byte for byte, below the trace fields that the server prepends.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class BodyTests(ITestOutputHelper output)
 {
     /// <summary>Sizes around the boundaries of a body's head (64 KiB) and of a chunk (128 KiB).</summary>

@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Runs the conformance command against a node whose limits are small enough to be reached.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class ConformanceCommandTests
 {
     private const string Rate = "OXSMTP-EV-08";

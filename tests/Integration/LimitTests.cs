@@ -9,7 +9,7 @@ namespace MailCluster.Integration;
 /// <summary>
 /// Tests a listener's limits per client address, at each limit and one above it. PROXY headers simulate the addresses.
 /// </summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class LimitTests
 {
     [Fact]

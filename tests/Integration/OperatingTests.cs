@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests administration through the command line and the HTTP API.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class OperatingTests
 {
     [Fact]

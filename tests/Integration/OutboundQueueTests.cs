@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests how an operator inspects and manages the outbound queue.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class OutboundQueueTests
 {
     private const string Letter = "Subject: wait\r\n\r\nbody\r\n";

@@ -106,7 +106,7 @@ public sealed class OutboundSettingsHosts : IDisposable
 }
 
 /// <summary>Tests routes, relaying, limits and REQUIRETLS, from the configuration file to the remote server.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClassFixture<OutboundSettingsHosts>
 {
     private OtherHosts Hosts => fixture.Hosts;

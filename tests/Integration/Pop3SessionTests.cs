@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests concurrent POP3 sessions and unusual client behavior against the real program.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class Pop3SessionTests(ITestOutputHelper output)
 {
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests the PROXY protocol. Only a trusted balancer may supply the client's address.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class ProxyTests
 {
     private static readonly byte[] Signature = [0x0D, 0x0A, 0x0D, 0x0A, 0x00, 0x0D, 0x0A, 0x51, 0x55, 0x49, 0x54, 0x0A];

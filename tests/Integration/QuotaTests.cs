@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests quotas, quota warnings and retention on the real program, set through its command line.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class QuotaTests
 {
     private const string Sender = "sender@elsewhere.test";

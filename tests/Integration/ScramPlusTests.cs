@@ -12,7 +12,7 @@ namespace MailCluster.Integration;
 /// SCRAM-SHA-256-PLUS (RFC 5802 §6, RFC 5929 §4) from the client's side: it binds to the hash of the certificate that
 /// it sees.
 /// </summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class ScramPlusTests
 {
     private const string Plus = "SCRAM-SHA-256-PLUS";

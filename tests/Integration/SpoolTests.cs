@@ -12,7 +12,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Trait("Requirement", "OXSMTP-EV-18")]
 [Collection(nameof(Alone))]
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class SpoolTests
 {
     [Fact]

@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>A failed start reports the reason, exits with a nonzero code and leaves nothing behind.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class StartTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Suspension and removal stop forwarding, automatic replies and mail that is already in the queue.</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class SuspensionTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
     private const string Password = "secret123";

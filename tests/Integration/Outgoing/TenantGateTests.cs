@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration.Outgoing;
 
 /// <summary>Tests under which names mail leaves a tenant (I12), and whose limit it uses (I13).</summary>
-[Trait("Group", "quick")]
+[Trait("Group", "operations")]
 public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<OutgoingNode>
 {
     private const string Stranger = "someone@first.test";
