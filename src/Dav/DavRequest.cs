@@ -60,7 +60,8 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
             case PathKind.Principal:
                 return await services.Directory.FindLoginAsync(target.Owner, Aborted) is { Suspended: false } account
                     && account.Tenant == user.Tenant
-                    ? new(target, ResourceKinds.Principal) { Address = account.Address } : null;
+                    ? new(target, ResourceKinds.Principal) { Address = account.Address, FullName = account.DisplayName }
+                    : null;
             case PathKind.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:
                 return new(target, ResourceKinds.Outbox);
             case PathKind.Home or PathKind.Collection:

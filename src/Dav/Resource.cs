@@ -36,6 +36,9 @@ internal sealed record Resource(
     /// <summary>The address of a principal's user, as it is stored.</summary>
     public string? Address { get; init; }
 
+    /// <summary>The full name of a principal's user, or null.</summary>
+    public string? FullName { get; init; }
+
     public string? ETag => (Item?.Version ?? Collection?.Version) is { } version ? Tag(version) : null;
 
     public string? SyncToken => Is(ResourceKinds.WithItems) ? TokenPrefix + Collection!.SyncToken : null;

@@ -42,6 +42,7 @@ internal static class PublicServices
         {
             ServesDav = options.Dav.Enabled,
             ResolvesAliases = discovery.ResolveAliases,
+            ShowsNames = discovery.ShowNames,
             OtherNames =
             [
                 .. options.Acme.Names.Append(options.Node.Name).Append(RemoteMail.HostNameOf(options))

@@ -163,6 +163,7 @@ public sealed class PasswordVerifier : IDisposable
                 null => "no such user",
                 { Suspended: true } => "the user or the tenant is suspended",
                 { HasNoLogin: true } => "a shared mailbox or a room, whose account is disabled in the directory",
+                { MustChangePassword: true } => "the user must first choose a new password in the console",
                 { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
                 { HasPassword: false } => "the user has no password",
                 { DirectoryKey: not null } => "refused by the tenant's directory, or SCRAM, which it cannot check",

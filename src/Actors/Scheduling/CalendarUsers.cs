@@ -37,6 +37,10 @@ internal sealed class CalendarUsers(AccountDirectory directory, MailboxQuotas ma
         return addresses;
     }
 
+    /// <summary>Returns the user's full name, or null.</summary>
+    public async ValueTask<string?> NameOfAsync(SaslIdentity user) =>
+        (await directory.FindLoginAsync(user.Address, CancellationToken.None))?.DisplayName;
+
     /// <summary>Returns null if the mailbox has been removed.</summary>
     public async ValueTask<SaslIdentity?> FindAsync(MailboxId mailbox) =>
         await mailboxes.FindAsync(mailbox, CancellationToken.None) is { Address: var address }

@@ -39,6 +39,12 @@ public sealed record AccountRecord(
     public bool HasPassword => !HasNoLogin
         && (Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null);
 
+    /// <summary>The user's full name, or null.</summary>
+    internal string? DisplayName { get; init; }
+
+    /// <summary>The password works only in the console, and only to choose a new one.</summary>
+    internal bool MustChangePassword { get; init; }
+
     /// <summary>The directory has the user as a shared mailbox or a room, which only receives mail.</summary>
     internal bool HasNoLogin { get; init; }
 
@@ -49,8 +55,10 @@ public sealed record AccountRecord(
 
     internal bool TenantRequiresSecondFactor { get; init; }
 
-    /// <summary>Mail protocols cannot ask for a second factor, so they accept only app passwords then.</summary>
-    internal bool NeedsAppPassword => HasSecondFactor || TenantRequiresSecondFactor;
+    /// <summary>
+    /// Mail protocols cannot ask for a second factor or a new password, so they accept only app passwords then.
+    /// </summary>
+    internal bool NeedsAppPassword => HasSecondFactor || TenantRequiresSecondFactor || MustChangePassword;
 }
 
 /// <param name="LocalPart">

@@ -64,6 +64,15 @@ internal sealed class LoginRecorder : IAsyncDisposable
         }
     }
 
+    /// <summary>Returns the logins of these users that this node has not written yet.</summary>
+    public List<RecentLogin> Waiting(HashSet<AccountId> accounts)
+    {
+        lock (_gate)
+        {
+            return _waiting.FindAll(login => accounts.Contains(login.Account));
+        }
+    }
+
     public ValueTask DisposeAsync() => _write.DisposeAsync();
 
     private async Task WriteAsync()

@@ -16,6 +16,8 @@ internal sealed record DirectoryUser(string Key, string Name, ImmutableArray<str
 
     public bool IsDisabled { get; init; }
 
+    public string? DisplayName { get; init; }
+
     /// <summary>A shared mailbox or a room, whose account is disabled by design.</summary>
     public bool HasNoLogin { get; init; }
 

@@ -78,7 +78,7 @@ internal sealed record SyncRequest(
 
 internal sealed record SyncCounts(
     int Added = 0, int Linked = 0, int Renamed = 0, int Suspended = 0, int Resumed = 0, int AliasesSet = 0,
-    int AliasesRemoved = 0, int Forwarded = 0, int LoginsChanged = 0)
+    int AliasesRemoved = 0, int Forwarded = 0, int LoginsChanged = 0, int NamesSet = 0)
 {
     public int Total => Parts.Sum(static part => part.Count);
 
@@ -87,6 +87,7 @@ internal sealed record SyncCounts(
         (Added, "users added"), (Linked, "users linked"), (Renamed, "users renamed"),
         (Suspended, "users suspended"), (Resumed, "users resumed"), (AliasesSet, "aliases set"),
         (AliasesRemoved, "aliases removed"), (Forwarded, "users forwarded"), (LoginsChanged, "logins changed"),
+        (NamesSet, "names set"),
     ];
 
     public override string ToString() => Total == 0 ? "no changes" : string.Join(
@@ -95,7 +96,7 @@ internal sealed record SyncCounts(
 
 internal sealed record SyncChange(
     [property: Description(
-        "add, link, rename, suspend, resume, close-login, open-login, forward, set-alias or remove-alias")]
+        "add, link, rename, suspend, resume, close-login, open-login, forward, set-name, set-alias or remove-alias")]
     string Action, string Address, string Detail);
 
 internal sealed record SyncReport(

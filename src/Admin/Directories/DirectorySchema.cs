@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Remote.Ldap;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.Directories;
 
@@ -52,6 +53,7 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
     public ImmutableArray<string> UserAttributes =>
     [
         .. KeyAttributes, settings.IdAttribute ?? "uid", "uid", .. StateAttributes, RecipientType, .. MailAttributes,
+        "displayName", "givenName", "sn", "cn",
     ];
 
     public ImmutableArray<string> GroupAttributes => ["member", "uniqueMember", "memberUid", .. MailAttributes];
@@ -100,6 +102,11 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
             Target = entry.Text(RoutingAttributes.Target),
             Ignored = RoutingAttributes.In(entry, AllOf(entry)).Remove(RoutingAttributes.Target),
             Uid = entry.Text("uid"),
+
+            // RFC 2798 §2.3. The common name comes last, because it is often a login name and may have several values.
+            DisplayName = PersonName.Clean(entry.Text("displayName")) ?? PersonName.Clean(
+                entry.Text("givenName") is { } given
+                    ? $"{given} {entry.Text("sn")}" : entry.Texts("cn").Min(StringComparer.Ordinal)),
         };
     }
 

@@ -50,6 +50,7 @@ internal sealed class SyncPlan
         Match(people);
         Users = people.Count;
         Rename(people);
+        SetNames(people);
         Place(people.Where(static person => person.Address is null), keepsLocalUsers, relinks);
         SuspendAndResume();
         var placed = people.FindAll(static person => person.Address is not null);
@@ -215,6 +216,11 @@ internal sealed class SyncPlan
         }
     }
 
+    private void SetNames(List<Person> people) => _steps.AddRange(people
+        .Where(static one => one is { User: { } user, Entry.DisplayName: { } name } && name != user.DisplayName)
+        .Select(static one =>
+            new SyncStep(SyncAction.SetName, one.Address!) { User = one.User, DisplayName = one.Entry.DisplayName }));
+
     private void Place(IEnumerable<Person> people, bool keepsLocalUsers, bool relinks)
     {
         var left = _tenant.UsersLeft;
@@ -241,7 +247,7 @@ internal sealed class SyncPlan
             _steps.Add(new(user is null ? SyncAction.Add : SyncAction.Link, person.Address)
             {
                 User = user, Key = person.Entry.Key, IsDisabled = person.Entry.IsDisabled,
-                HasNoLogin = person.Entry.HasNoLogin,
+                HasNoLogin = person.Entry.HasNoLogin, DisplayName = person.Entry.DisplayName,
             });
             if (user is null)
             {

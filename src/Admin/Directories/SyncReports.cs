@@ -21,7 +21,7 @@ internal static class SyncReports
                 kinds[SyncAction.Add].Count(), kinds[SyncAction.Link].Count(), kinds[SyncAction.Rename].Count(),
                 kinds[SyncAction.Suspend].Count(), kinds[SyncAction.Resume].Count(), kinds[SyncAction.SetAlias].Count(),
                 kinds[SyncAction.RemoveAlias].Count(), kinds[SyncAction.Forward].Count(),
-                kinds[SyncAction.SetLogin].Count()),
+                kinds[SyncAction.SetLogin].Count(), kinds[SyncAction.SetName].Count()),
             Changes = [.. kinds.SelectMany(static kind => kind.Take(ChangesPerKind)).Select(Describe)],
         };
     }
@@ -50,6 +50,7 @@ internal static class SyncReports
             SyncAction.Rename =>
                 ("rename", $"was {step.User!.Address}{(step.Targets.IsEmpty ? "" : ", now an alias")}"),
             SyncAction.Suspend => ("suspend", step.IsDisabled ? "disabled in the directory" : "not in the directory"),
+            SyncAction.SetName => ("set-name", step.DisplayName!),
             SyncAction.Resume => ("resume", ""),
             SyncAction.RemoveAlias => ("remove-alias", ""),
             _ => ("set-alias", string.Join(", ", step.Targets.Take(TargetsShown))

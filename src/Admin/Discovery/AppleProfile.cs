@@ -20,10 +20,12 @@ internal static class AppleProfile
             return null;
         }
 
+        (string, object)[] name = address.Name is null ? [] : [("EmailAccountName", address.Name)];
         var account = Dictionary(
         [
             .. Payload("com.apple.mail.managed", address),
             ("EmailAccountDescription", address.Address),
+            .. name,
             ("EmailAccountType", incoming.Protocol == ClientProtocol.Imap ? "EmailTypeIMAP" : "EmailTypePOP"),
             ("EmailAddress", address.Address),
             .. Server("Incoming", incoming, address),

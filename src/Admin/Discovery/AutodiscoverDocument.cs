@@ -65,7 +65,7 @@ internal static class AutodiscoverDocument
         new XElement(
             Outlook + "Response",
             new XElement(
-                Outlook + "User", Field("DisplayName", address.Address),
+                Outlook + "User", Field("DisplayName", address.Name ?? address.Address),
                 Field("AutoDiscoverSMTPAddress", address.Address)),
             new XElement(
                 Outlook + "Account", Field("AccountType", "email"), Field("Action", "settings"),

@@ -13,6 +13,9 @@ internal sealed record ClientAddress(string Address, string Domain)
     /// <summary>The name to log in with. For an alias, it is the address of its user.</summary>
     public string Login { get; init; } = Address;
 
+    /// <summary>The user's full name, if the client may know it.</summary>
+    public string? Name { get; init; }
+
     public static ClientAddress? Parse(string? text) =>
         text?.Trim() is { Length: <= LengthMax } address && IsXml(address)
         && MailAddressText.TrySplit(address, out _, out var domain, out _)

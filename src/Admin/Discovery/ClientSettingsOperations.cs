@@ -9,9 +9,10 @@ internal sealed class ClientSettingsOperations(CallerDirectory lookup, PublicEnd
         Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).SelectAsync(account =>
         {
+            var name = account.DisplayName is null ? "" : $"&name={Uri.EscapeDataString(account.DisplayName)}";
             var path = endpoints.WebOrigin is not null && ClientAddress.Parse(account.Address) is { } parsed
                 && AppleProfile.Of(parsed, endpoints) is not null
-                ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}" : null;
+                ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}{name}" : null;
             return new ClientSettingsView(
                 account.Address, [.. endpoints.Servers.Select(View)], path,
                 path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl);

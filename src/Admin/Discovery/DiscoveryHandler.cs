@@ -5,6 +5,7 @@ using System.Xml.Linq;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Web;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -12,7 +13,8 @@ namespace MailCluster.Admin.Discovery;
 
 /// <summary>
 /// Answers the requests by which mail clients find their settings and senders find a domain's MTA-STS policy. They need
-/// no login. The answer is the same for a user and for an unknown name. Only an alias gets another login name.
+/// no login. The answer is the same for a user and for an unknown name. Only an alias gets another login name,
+/// and full names are given only if the host allows it.
 /// </summary>
 internal sealed class DiscoveryHandler(
     PublicEndpoints endpoints, HostedDomains domains, AccountDirectory accounts, TimeProvider time)
@@ -160,6 +162,14 @@ internal sealed class DiscoveryHandler(
         };
     }
 
+    private async Task<ClientAddress> WithNameAsync(ClientAddress address, CancellationToken cancellationToken)
+    {
+        address = await WithLoginAsync(address, cancellationToken);
+        return endpoints.ShowsNames && address.Name is null
+            && await accounts.FindLoginAsync(address.Login, cancellationToken) is { Suspended: false } user
+            ? address with { Name = user.DisplayName } : address;
+    }
+
     private async Task<IResult> ProfileAsync(HttpRequest request, CancellationToken cancellationToken)
     {
         if (ClientAddress.FromQuery(request.Query["emailaddress"]) is not { } address)
@@ -172,7 +182,9 @@ internal sealed class DiscoveryHandler(
             return Text(StatusCodes.Status404NotFound, NotHosted);
         }
 
-        if (AppleProfile.Of(await WithLoginAsync(address, cancellationToken), endpoints) is not { } profile)
+        // The link in the console carries the name, so that it need not be public.
+        address = address with { Name = PersonName.Clean(request.Query["name"]) };
+        if (AppleProfile.Of(await WithNameAsync(address, cancellationToken), endpoints) is not { } profile)
         {
             return Text(StatusCodes.Status404NotFound, "This host has no listeners for reading and submitting mail.");
         }
@@ -215,7 +227,7 @@ internal sealed class DiscoveryHandler(
                 ? Error(AutodiscoverDocument.UnknownSchema, "This server offers IMAP, POP3 and SMTP only.")
             : await domains.FindAsync(address.Domain, cancellationToken) is null
                 ? Error(AutodiscoverDocument.UnknownAddress, NotHosted)
-            : Xml(AutodiscoverDocument.Settings(await WithLoginAsync(address, cancellationToken), endpoints.Servers));
+            : Xml(AutodiscoverDocument.Settings(await WithNameAsync(address, cancellationToken), endpoints.Servers));
     }
 
     /// <summary>The answer does not depend on the address, which is either in the query or in the path.</summary>

@@ -45,6 +45,9 @@ internal sealed record PublicEndpoints(
     /// <summary>Whether a client that asks for an alias is told the login name of its user.</summary>
     public bool ResolvesAliases { get; init; }
 
+    /// <summary>Whether a client that has not logged in is told a user's full name.</summary>
+    public bool ShowsNames { get; init; }
+
     /// <summary>Whether the web listener serves CalDAV and CardDAV.</summary>
     public bool ServesDav { get; init; }
 

@@ -14,9 +14,9 @@ internal static class SearchEndpoints
         var api = admin.Tagged("Search");
         api.MapGet("/search/users",
             ([AsParameters] SearchRequest request, [AsParameters] PageRequest page, Caller caller,
-                SearchOperations search, CancellationToken cancel) =>
-                search.FindUsersAsync(caller, request, page, cancel).OkAsync())
-            .Describe("searchUsers", "Searches users in all domains, with their storage", 404);
+                [AsParameters] UserListRequest list, SearchOperations search, CancellationToken cancel) =>
+                search.FindUsersAsync(caller, request, list, page, cancel).OkAsync())
+            .Describe("searchUsers", "Searches users in all domains, with their storage and last login", 404, 409);
 
         api.MapGet("/search/aliases",
             ([AsParameters] SearchRequest request, [AsParameters] PageRequest page, Caller caller,

@@ -14,7 +14,22 @@ internal readonly record struct SearchRequest(
 internal sealed record FoundUserView(
     string Address, string Tenant, bool Suspended,
     [property: Description("The size of all stored messages")] long Octets,
-    [property: Description("The storage quota in bytes; null if unlimited")] long? QuotaOctets);
+    [property: Description("The storage quota in bytes; null if unlimited")] long? QuotaOctets,
+    [property: Description("The user's full name")] string? Name,
+    [property: Description("By any protocol, exact to an hour; null if none is recorded")] DateTimeOffset? LastLogin,
+    bool HasSecondFactor, bool CanLogIn,
+    [property: Description("The expiry of an unused invitation link")] DateTimeOffset? InvitationExpires);
+
+/// <summary>Sorts and filters a list of users.</summary>
+internal readonly record struct UserListRequest(
+    [property: Description(UserListRequest.SortForms)] string? Sort = null,
+    [property: Description(UserListRequest.StateForms)] string? State = null)
+{
+    public const string SortForms = "address, name, last-login or storage; add -desc for descending order";
+
+    public const string StateForms =
+        "active, suspended, invited, no-password, no-login, second-factor or no-second-factor";
+}
 
 internal sealed record FoundAliasView(string Address, IReadOnlyList<string> Targets);
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
@@ -9,13 +10,19 @@ namespace MailCluster.Admin.Search;
 
 /// <summary>Searches the users, aliases, domains and tenants that the caller may see, and counts them.</summary>
 internal sealed class SearchOperations(
-    CallerDirectory lookup, DirectorySearch search, IDirectoryStore directory, MailboxQuotas quotas, TimeProvider time)
+    CallerDirectory lookup, DirectorySearch search, IDirectoryStore directory, MailboxQuotas quotas,
+    LoginRecorder logins, TimeProvider time)
 {
     /// <summary>No address is longer (RFC 5321 §4.5.3.1).</summary>
     private const int TextLengthMax = 320;
 
+    public Task<Outcome<Page<FoundUserView>>> FindUsersAsync(
+        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken) =>
+        FindUsersAsync(caller, request, default, page, cancellationToken);
+
     public async Task<Outcome<Page<FoundUserView>>> FindUsersAsync(
-        Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
+        Caller caller, SearchRequest request, UserListRequest list, PageRequest page,
+        CancellationToken cancellationToken)
     {
         var filter = await FilterAsync(caller, request, page, cancellationToken);
         if (filter.IsRefused)
@@ -23,16 +30,29 @@ internal sealed class SearchOperations(
             return filter.Refusal;
         }
 
-        var rows = await search.FindUsersAsync(filter.Value, cancellationToken);
+        var selection = await SelectAsync(filter.Value, list, page, cancellationToken);
+        if (selection.IsRefused)
+        {
+            return selection.Refusal;
+        }
+
+        var rows = await search.FindUsersAsync(filter.Value, selection.Value, cancellationToken);
         var limits = new Dictionary<AccountId, long?>();
         foreach (var row in rows)
         {
             limits[row.Id] = (await quotas.FindAsync(row.Id.Mailbox, cancellationToken))?.Limits.Storage.Value;
         }
 
+        var unwritten = logins.Waiting(limits.Keys.ToHashSet())
+            .ToLookup(static login => login.Account, static login => (DateTimeOffset?)login.Time);
         return page.Of(
-            rows, row => new FoundUserView(row.Address, row.Tenant, row.IsSuspended, row.Octets, limits[row.Id]),
-            row => row.Address);
+            rows,
+            row => new FoundUserView(
+                row.Address, row.Tenant, row.IsSuspended, row.Octets, limits[row.Id], row.Name,
+                unwritten[row.Id].Append(row.LastLogin).Max(), row.HasSecondFactor, row.HasPassword,
+                row.InvitationExpires),
+            row => selection.Value.HasDefaultOrder
+                ? row.Address : FormattableString.Invariant($"{selection.Value.Offset + page.Rows}"));
     }
 
     public async Task<Outcome<Page<FoundAliasView>>> FindAliasesAsync(
@@ -79,6 +99,35 @@ internal sealed class SearchOperations(
             ? (await directory.FindTenantAsync(id, cancellationToken))?.Name : null;
         return new TotalsView(
             name, totals.Tenants, totals.Domains, totals.Users, totals.Messages, totals.Octets, totals.Received);
+    }
+
+    private async Task<Outcome<UserSelection>> SelectAsync(
+        SearchFilter filter, UserListRequest list, PageRequest page, CancellationToken cancellationToken)
+    {
+        const string descending = "-desc";
+        var sort = list.Sort ?? "address";
+        var isDescending = sort.EndsWith(descending, StringComparison.Ordinal);
+        var selection = new UserSelection(isDescending ? sort[..^descending.Length] : sort, isDescending, list.State);
+        if (!UserSelection.Sorts.ContainsKey(selection.Sort))
+        {
+            return Refusal.Invalid("The order", $"Use {UserListRequest.SortForms}.");
+        }
+
+        if (list.State is not null && !UserSelection.States.ContainsKey(list.State))
+        {
+            return Refusal.Invalid("The state", $"Use {UserListRequest.StateForms}.");
+        }
+
+        if (selection is not { HasDefaultOrder: true, State: null }
+            && !await search.CanSortAsync(filter, cancellationToken))
+        {
+            return Refusal.Conflict(
+                "There are too many users to sort or filter",
+                $"Choose a tenant or a domain with at most {DirectorySearch.SortedUsersMax} users.");
+        }
+
+        return selection.HasDefaultOrder ? selection
+            : page.TryAfterNumber(out var offset) ? selection with { Offset = offset } : PageRequest.InvalidAfter;
     }
 
     private async Task<Outcome<SearchFilter>> FilterAsync(

@@ -32,6 +32,19 @@ internal sealed class ConsoleScripts(SieveOperations operations)
         SieveStatus.AlreadyExists,
         "A script with this name exists, or has changed since this page was opened. Open it again.");
 
+    /// <summary>Replaces the addresses in a script of the rule editor. Returns null for any other script.</summary>
+    /// <param name="map">Gets an address, or "@" and a domain. It returns the new one, or null to keep it.</param>
+    public static string? Readdress(string content, Func<string, string?> map)
+    {
+        if (Read("", content).Rules is not { } rules)
+        {
+            return null;
+        }
+
+        var text = FilterRule.Write(rules.Select(rule => rule.Readdress(map)));
+        return text == FilterRule.Write(rules) ? content : $"{text}{RulesLine}{DigestOf(text)}\r\n";
+    }
+
     public async Task<Outcome<ConsoleScript>> FindAsync(
         Caller caller, SieveScope scope, string name, CancellationToken cancellationToken)
     {

@@ -12,6 +12,10 @@ public sealed record ImportedUserRow(
     bool Suspended = false,
     [property: Description("The line in the source file, for error messages")] int Line = 0)
 {
+    [Description("The user's full name")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Name { get; init; }
+
     [Description("The storage quota of the mailbox. " + LimitText.SizeForms + ", none or inherit")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Quota { get; init; }

@@ -6,6 +6,7 @@ using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
@@ -142,6 +143,7 @@ internal sealed class ImportOperations(
                 (password as ForeignPassword.Hash)?.Value.Text, row.Suspended)
             {
                 StorageOctets = quota,
+                DisplayName = PersonName.Clean(row.Name),
             });
         }
 

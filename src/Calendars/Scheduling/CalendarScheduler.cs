@@ -84,7 +84,7 @@ internal sealed class CalendarScheduler(
 
             var messages = wasRole == role ? [] : Remove(before, own, sendsReply: true);
             messages.AddRange(Change(role, wasRole == role ? before : null, after, own, put.Condition, deleted));
-            var outbox = new Outbox(routes, quotas, user, time.GetUtcNow());
+            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow());
             await outbox.AddAsync(messages);
             outbox.RecordStatus(after);
             var isModified = !after.Calendar.Root.ToBytes().AsSpan().SequenceEqual(put.Data);
@@ -106,7 +106,7 @@ internal sealed class CalendarScheduler(
         SaslIdentity user, Collection calendar, CollectionItem old, ItemCondition condition, bool sendsReply) =>
         WriteAsync(calendar, old.Name, condition, old, async stored =>
         {
-            var outbox = new Outbox(routes, quotas, user, time.GetUtcNow());
+            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow());
             List<CollectionWrite> writes =
                 [new CollectionWrite.Delete(calendar.Id, old.Name, ItemCondition.Unchanged(stored))];
             if (MeetingOf(stored) is { } meeting)

@@ -209,7 +209,7 @@ internal sealed class InvitationReceiver(
             }
         }
 
-        var outbox = new Outbox(routes, quotas, user, time.GetUtcNow());
+        var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow());
         if (colleagues.Count is > 0 and <= MaxRefreshedAttendees)
         {
             var change = new OrganizerChange(null, meeting, own, time.GetUtcNow().UtcDateTime);

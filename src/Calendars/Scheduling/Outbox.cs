@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Content;
 using MailCluster.Shared.Mailboxes;
@@ -13,7 +14,8 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Calendars.Scheduling;
 
 /// <summary>Collects the mail of one change to a calendar, and the SCHEDULE-STATUS of each recipient.</summary>
-internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslIdentity user, DateTimeOffset now)
+internal sealed class Outbox(
+    RecipientRoutes routes, MailboxQuotas quotas, CalendarUsers users, SaslIdentity user, DateTimeOffset now)
 {
     // RFC 6638 §3.2.9
     private const string Sent = "1.1", Delivered = "1.2", UnknownUser = "3.7", NotDelivered = "5.1";
@@ -25,8 +27,9 @@ internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslI
     /// <param name="more">Traits in addition to those of all scheduling mail.</param>
     public async ValueTask AddAsync(IEnumerable<ItipMessage> messages, MessageTraits more = MessageTraits.None)
     {
-        foreach (var message in messages)
+        foreach (var unnamed in messages)
         {
+            var message = WithName(unnamed, await users.NameOfAsync(user));
             var from = ForSmtp(
                 InvitationMail.IsMailable(message.Sender.Address) ? message.Sender.Address : user.Address);
             var (recipients, size) = (new List<string>(), message.Calendar.Size);
@@ -60,6 +63,28 @@ internal sealed class Outbox(RecipientRoutes routes, MailboxQuotas quotas, SaslI
         ContentLine WithStatus(ContentLine line) => line.IsServed && _status.TryGetValue(line.Address, out var status)
             ? line.WithParameter(Participants.ScheduleStatus, status)
             : line;
+    }
+
+    /// <summary>Adds the user's name as CN (RFC 5545 §3.2.2), unless the client has given a name.</summary>
+    private static ItipMessage WithName(ItipMessage message, string? name)
+    {
+        if (name is null)
+        {
+            return message;
+        }
+
+        var calendar = message.Calendar.Clone();
+        foreach (var item in calendar.Children)
+        {
+            item.Edit("ORGANIZER", Named);
+            item.Edit("ATTENDEE", Named);
+        }
+
+        return message with { Calendar = calendar, Sender = Named(message.Sender) };
+
+        ContentLine Named(ContentLine line) => line.Address == message.Sender.Address
+            && (line.Parameter("CN") is null or "" || line.HasParameter("CN", line.Address))
+            ? line.WithParameter("CN", name) : line;
     }
 
     private static string ForSmtp(string address) =>

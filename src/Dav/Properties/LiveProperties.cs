@@ -43,7 +43,7 @@ internal static class LiveProperties
     private static LiveProperty[] WebDav() =>
     [
         new(ResourceType, All, static (_, it) => TypesOf(it.Kind).Select(static type => new Element(type)), true),
-        new(DisplayName, Principal | Homes | WithItems | Outbox, static (_, it) => it.Address
+        new(DisplayName, Principal | Homes | WithItems | Outbox, static (_, it) => it.FullName ?? it.Address
             ?? (it.Is(Homes) ? it.Path.Owner : it.Path.Collection), true),
         new(Name.Dav("getetag"), Homes | WithItems | Items, static (_, it) => it.ETag, true),
         new(Name.Dav("getcontenttype"), Items, static (_, it) => it.ContentType, true),

@@ -12,7 +12,7 @@ internal static class PrincipalReports
 
     private const int TermsMax = 16;
 
-    /// <summary>A user has no name apart from the address, so all of these contain it.</summary>
+    /// <summary>A search in any of these matches both the address and the full name.</summary>
     private static readonly (Name Name, string Description)[] Searchable =
     [
         (LiveProperties.DisplayName, "Name"), (LiveProperties.Addresses, "Calendar addresses"),
@@ -23,7 +23,7 @@ internal static class PrincipalReports
 
     /// <summary>DAV:acl-principal-prop-set.</summary>
     public static async ValueTask<DavError?> ListOwnerAsync(DavRequest request, Resource target, Element body) =>
-        await ListAsync(request, body, target.Is(ResourceKinds.Owned) ? [PrincipalOf(request.User.Address)] : []);
+        await ListAsync(request, body, target.Is(ResourceKinds.Owned) ? await OwnPrincipalAsync(request) : []);
 
     /// <summary>DAV:principal-match.</summary>
     public static async ValueTask<DavError?> MatchAsync(DavRequest request, Resource target, Element body)
@@ -38,7 +38,7 @@ internal static class PrincipalReports
         var findsPrincipal = property is null || property == Name.Dav("principal-URL") || property == Name.Dav("owner");
         return await ListAsync(
             request, body,
-            isAbovePrincipal && findsPrincipal ? [PrincipalOf(request.User.Address)]
+            isAbovePrincipal && findsPrincipal ? await OwnPrincipalAsync(request)
             : property == Name.Dav("owner") ? await request.ListAsync(target)
             : []);
     }
@@ -59,18 +59,23 @@ internal static class PrincipalReports
         var isAnyOf = body.Attribute("test") == "anyof";
         var isInScope = target.Path.Place is PathKind.Host or PathKind.Root or PathKind.Principals
             || body.Child(Name.Dav("apply-to-principal-collection-set")) is not null;
-        var (addresses, isTruncated) = (new SortedSet<string>(StringComparer.Ordinal), false);
+        var (names, isTruncated) = (new SortedDictionary<string, string?>(StringComparer.Ordinal), false);
         foreach (var (_, text) in terms.Where(term => isInScope && term.IsSearchable).Distinct())
         {
             var users = await request.Services.Search.FindUsersAsync(
                 new(text, request.User.Tenant, null, null, MatchesMax + 1), request.Aborted);
             isTruncated |= users.Length > MatchesMax;
-            addresses.UnionWith(users.Take(MatchesMax).Where(user => !user.IsSuspended && (isAnyOf || terms.TrueForAll(
-                term => term.IsSearchable && user.Address.Contains(term.Text!, StringComparison.OrdinalIgnoreCase))))
-                .Select(static user => user.Address));
+            foreach (var user in users.Take(MatchesMax).Where(static user => !user.IsSuspended))
+            {
+                if (isAnyOf || terms.TrueForAll(term => term.IsSearchable
+                    && $"{user.Address}\n{user.Name}".Contains(term.Text!, StringComparison.OrdinalIgnoreCase)))
+                {
+                    names[user.Address] = user.Name;
+                }
+            }
         }
 
-        return await ListAsync(request, body, addresses.Select(PrincipalOf), isTruncated);
+        return await ListAsync(request, body, names.Select(static one => PrincipalOf(one.Key, one.Value)), isTruncated);
     }
 
     /// <summary>DAV:principal-search-property-set.</summary>
@@ -89,8 +94,11 @@ internal static class PrincipalReports
         return null;
     }
 
-    private static Resource PrincipalOf(string address) =>
-        new(DavPath.PrincipalOf(address), ResourceKinds.Principal) { Address = address };
+    private static async ValueTask<IEnumerable<Resource>> OwnPrincipalAsync(DavRequest request) =>
+        await request.FindAsync(DavPath.PrincipalOf(request.User.Address)) is { } own ? [own] : [];
+
+    private static Resource PrincipalOf(string address, string? name) =>
+        new(DavPath.PrincipalOf(address), ResourceKinds.Principal) { Address = address, FullName = name };
 
     private static async ValueTask<DavError?> ListAsync(
         DavRequest request, Element body, IEnumerable<Resource> resources, bool isTruncated = false)

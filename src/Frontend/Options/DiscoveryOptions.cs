@@ -40,6 +40,8 @@ internal sealed record DiscoveryOptions
 
     public bool ResolveAliases { get; init; } = true;
 
+    public bool ShowNames { get; init; }
+
     public StsMode MtaStsMode { get; init; } = StsMode.Testing;
 
     public TimeSpan MtaStsMaxAge { get; init; } = TimeSpan.FromDays(7);
@@ -65,6 +67,9 @@ internal sealed record DiscoveryOptions
             ResolveAliases = reader.Flag("ResolveAliases", preset.ResolveAliases,
                 "Gives a client that asks for an alias the login name of the alias's user. Anybody can ask, so turn "
                 + "it off if that must stay private."),
+            ShowNames = reader.Flag("ShowNames", preset.ShowNames,
+                "Gives the user's full name to a client that asks for the settings of an address. Anybody can ask, "
+                + "and so can learn the name and that the user exists."),
             MtaStsMode = reader.Choice("MtaStsMode", preset.MtaStsMode,
                 "The mode of the MTA-STS policy of domains that have none of their own. With Enforce, senders deliver "
                 + "only if the MX host has a valid certificate."),

@@ -53,7 +53,10 @@ internal static class CsvUsers
         _ = columns.Use(UserColumns.Tenant);
         _ = columns.Find(QuotaCell.Columns) is [var quota, ..] ? columns.Use(quota) : 0;
         foreach (var names in (string[][])
-            [UserColumns.Password, UserColumns.Aliases, UserColumns.Targets, AccountStatus.Columns])
+            [
+                UserColumns.Password, UserColumns.Aliases, UserColumns.Targets, AccountStatus.Columns,
+                UserColumns.FullName, UserColumns.FirstName, UserColumns.LastName,
+            ])
         {
             _ = columns.Use(names);
         }

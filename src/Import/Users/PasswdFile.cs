@@ -54,9 +54,16 @@ internal static partial class PasswdFile
                 list.Warn(number, $"allow_nets of {name} is not imported: the user may log in from any address");
             }
 
-            list.AddUser(number, name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now));
+            list.AddUser(
+                number, name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now),
+                fullName: FullName(fields));
         }
     }
+
+    /// <summary>The name is the first part of the gecos field. In a shadow file, that field is a number.</summary>
+    private static string? FullName(string[] fields) =>
+        fields is [_, _, _, _, var gecos, _, ..] && gecos.Any(char.IsLetter) && !gecos.AsSpan().ContainsAny('=', '/')
+            ? gecos.Split(',')[0] : null;
 
     /// <summary>The eighth of shadow's nine fields is the day of expiry, counted from 1970.</summary>
     private static bool HasExpired(string[] fields, DateTimeOffset now) =>

@@ -33,6 +33,14 @@ internal sealed partial class UserColumns(string[] headings)
 
     public static readonly string[] Tenant = ["tenant", "tenantname"];
 
+    /// <summary>The columns with a user's whole name, in order of precedence.</summary>
+    public static readonly string[] FullName =
+        ["displayname", "fullname", "realname", "anzeigename", "name", "cn", "commonname"];
+
+    public static readonly string[] FirstName = ["firstname", "givenname", "forename", "first", "vorname"];
+
+    public static readonly string[] LastName = ["lastname", "surname", "familyname", "sn", "last", "nachname"];
+
     private readonly string[] _names = NamesOf(headings);
     private readonly Dictionary<string[], int[]> _found = [];
     private readonly HashSet<int> _used = [];

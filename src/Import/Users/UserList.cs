@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Import.Users;
@@ -36,12 +37,14 @@ internal sealed class UserList(string? defaultDomain)
     public string? Tenant { get; set; }
 
     /// <param name="password">The password in the form of <see cref="ImportedUserRow.Password"/>, or null.</param>
-    public void AddUser(int line, string name, string? password, bool suspended = false, string? quota = null)
+    public void AddUser(
+        int line, string name, string? password, bool suspended = false, string? quota = null, string? fullName = null)
     {
         if (Complete(line, name) is { } address)
         {
             Users.Add(new ImportedUserRow(address, password, suspended, LineOffset + line)
             {
+                Name = PersonName.Clean(fullName),
                 Quota = quota,
                 Tenant = Tenant,
             });

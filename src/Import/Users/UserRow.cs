@@ -39,7 +39,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         list.Tenant = Filled(UserColumns.Tenant).Select(Value).FirstOrDefault()?.Replace('\u00A0', ' ');
         if (isUser)
         {
-            list.AddUser(line, address, password, isDisabled, quota);
+            list.AddUser(line, address, password, isDisabled, quota, FullName());
         }
 
         if (targets.Count > 0 && isDisabled)
@@ -63,6 +63,18 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
 
     private IEnumerable<int> Filled(string[] names) =>
         columns.Find(names).Where(column => !AddressList.IsAbsent(Value(column)));
+
+    /// <summary>Next to a first name, the column "name" holds the last name or the whole name.</summary>
+    private string FullName()
+    {
+        var (whole, first, last) = (Of(UserColumns.FullName), Of(UserColumns.FirstName), Of(UserColumns.LastName));
+        var isLastName = columns.Find(UserColumns.LastName) is [] && columns.Find(UserColumns.FullName) is [var only]
+            && columns.Name(only) == "name" && !$" {whole} ".Contains($" {first} ", StringComparison.Ordinal);
+        return isLastName ? $"{first} {whole}" : whole ?? $"{first} {last}";
+
+        string? Of(string[] names) =>
+            columns.Find(names).Select(Value).FirstOrDefault(static text => text is not ("" or "NULL" or @"\N"));
+    }
 
     /// <summary>Prefers a whole address to a bare name. Returns null after adding a fault or a warning.</summary>
     private string? Address()

@@ -24,6 +24,11 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
         "DELETE FROM recent_login WHERE account = ANY ($1) AND (protocol, source) NOT IN (SELECT r.protocol, r.source "
         + "FROM recent_login r WHERE r.account = recent_login.account ORDER BY r.at DESC LIMIT $2)";
 
+    private const string SetLastLogins =
+        "INSERT INTO last_login (account, at) SELECT r.account, max(r.at) FROM recent_login r "
+        + "JOIN account a ON a.id = r.account WHERE r.account = ANY ($1) GROUP BY r.account ORDER BY r.account "
+        + "ON CONFLICT (account) DO UPDATE SET at = excluded.at WHERE excluded.at > last_login.at";
+
     /// <summary>Deletes more rows than one write adds, so that expired rows cannot pile up.</summary>
     private const string RemoveExpiredLogins =
         "DELETE FROM recent_login WHERE at <= (SELECT max(at) FROM "
@@ -69,6 +74,7 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
                     ],
                     "ON CONFLICT (account, protocol, source) DO UPDATE SET at = excluded.at "
                     + "WHERE excluded.at > recent_login.at").ConfigureAwait(false);
+                _ = await session.RunAsync(SetLastLogins, accounts).ConfigureAwait(false);
                 _ = await session.RunAsync(RemoveSurplusLogins, accounts, (long)LoginsPerUserMax).ConfigureAwait(false);
                 return await session.RunAsync(RemoveExpiredLogins, oldest.ToUnixTimeMilliseconds())
                     .ConfigureAwait(false);

@@ -38,7 +38,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         session => session.FindAsync(Rows + "a.folded = $1", Read, Folded.Tenant(name)), cancellationToken);
 
     public ValueTask<AdministratorRow?> FindAsync(long id, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => session.FindAsync(Rows + "a.id = $1", Read, id), cancellationToken);
+        engine.ReadAsync(session => FindAsync(session, id), cancellationToken);
 
     /// <param name="tenant">Null lists the administrators of the host and of all tenants.</param>
     public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
@@ -50,34 +50,38 @@ internal sealed class AdministratorStore(ISqlEngine engine)
 
     /// <returns>Conflict if the tenant has too many administrators.</returns>
     public Task<DirectoryChange> AddAsync(AdministratorRow row, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            default(ChangeNotice),
-            async session =>
-                await session.NumberAsync(
-                    "SELECT count(*) FROM administrator WHERE tenant = $1", row.Tenant?.Value ?? 0)
-                    .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
-                : await session.RunAsync(
-                    "INSERT INTO administrator (salt, iterations, stored_key, server_key, id, tenant, name, folded, "
-                    + "role, created) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
-                    [
-                        .. Values(row.Keys), row.Id, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name),
-                        row.Role, row.Created.ToUnixTimeMilliseconds(),
-                    ]).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
-                : DirectoryChange.Done,
-            cancellationToken);
+        engine.ChangeAsync(default(ChangeNotice), session => InsertAsync(session, row), cancellationToken);
+
+    /// <inheritdoc cref="AddAsync"/>
+    public static async ValueTask<DirectoryChange> InsertAsync(ISqlSession session, AdministratorRow row) =>
+        await session.NumberAsync("SELECT count(*) FROM administrator WHERE tenant = $1", row.Tenant?.Value ?? 0)
+            .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
+        : await session.RunAsync(
+            "INSERT INTO administrator (salt, iterations, stored_key, server_key, id, tenant, name, folded, "
+            + "role, created) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
+            [
+                .. Values(row.Keys), row.Id, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name),
+                row.Role, row.Created.ToUnixTimeMilliseconds(),
+            ]).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+        : DirectoryChange.Done;
+
+    public static ValueTask<AdministratorRow?> FindAsync(ISqlSession session, long id) =>
+        session.FindAsync(Rows + "a.id = $1", Read, id);
+
+    public static ValueTask<DirectoryChange> SetKeysAsync(ISqlSession session, long id, ScramKeys keys) =>
+        session.ChangeRowAsync(
+            "UPDATE administrator SET salt = $1, iterations = $2, stored_key = $3, server_key = $4 WHERE id = $5",
+            [.. Values(keys), id]);
 
     public Task<DirectoryChange> SetKeysAsync(long id, ScramKeys keys, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
-            session => session.ChangeRowAsync(
-                "UPDATE administrator SET salt = $1, iterations = $2, stored_key = $3, server_key = $4 WHERE id = $5",
-                [.. Values(keys), id]),
-            cancellationToken);
+        engine.WriteAsync(session => SetKeysAsync(session, id, keys), cancellationToken);
 
     public Task<DirectoryChange> RemoveAsync(long id, CancellationToken cancellationToken) => engine.ChangeAsync(
         default(ChangeNotice),
         async session =>
         {
             _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", -id).ConfigureAwait(false);
+            _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", -id).ConfigureAwait(false);
             return await session.ChangeRowAsync("DELETE FROM administrator WHERE id = $1", id).ConfigureAwait(false);
         },
         cancellationToken);

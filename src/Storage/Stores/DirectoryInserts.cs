@@ -7,7 +7,8 @@ namespace MailCluster.Storage.Stores;
 
 internal readonly record struct NewAccount(
     string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false,
-    long? StorageOctets = null, string? DirectoryKey = null);
+    long? StorageOctets = null, string? DirectoryKey = null, string? DisplayName = null,
+    bool MustChangePassword = false);
 
 /// <summary>
 /// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
@@ -72,6 +73,9 @@ internal static class DirectoryInserts
                     Column("suspended", batch, static account => account.Suspended),
                     Column("storage_octets", batch, static account => account.StorageOctets),
                     Column("directory_key", batch, static account => account.DirectoryKey),
+                    Column("display_name", batch, static account => account.DisplayName),
+                    Column("folded_name", batch, static account => Folded.Person(account.DisplayName)),
+                    Column("must_change_password", batch, static account => account.MustChangePassword ? 1 : 0),
                     Column(
                         "directory_suspended", batch,
                         static account => account is { Suspended: true, DirectoryKey: not null } ? 1 : 0),

@@ -22,7 +22,7 @@ internal static class DirectoryReads
         + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords, "
         + "a.has_second_factor, t.requires_second_factor, "
         + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant), "
-        + "a.directory_no_login "
+        + "a.directory_no_login, a.display_name, a.must_change_password "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -133,6 +133,8 @@ internal static class DirectoryReads
             HasSecondFactor = row.Number(13) != 0,
             TenantRequiresSecondFactor = row.Number(14) != 0,
             DirectoryKey = directoryKey,
+            DisplayName = row.IsNull(17) ? null : row.Text(17),
+            MustChangePassword = directoryKey is null && row.Number(18) != 0,
             HasNoLogin = directoryKey is not null && row.Number(16) != 0,
             ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
             AppPasswords = row.IsNull(12)

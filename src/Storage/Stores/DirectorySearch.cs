@@ -8,7 +8,18 @@ namespace MailCluster.Storage.Stores;
 /// <param name="After">The last name or address of the previous page.</param>
 internal sealed record SearchFilter(string? Text, TenantId? Tenant, DomainId? Domain, string? After, int Limit);
 
-internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bool IsSuspended, long Octets);
+internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bool IsSuspended, long Octets)
+{
+    public string? Name { get; init; }
+
+    public DateTimeOffset? LastLogin { get; init; }
+
+    public DateTimeOffset? InvitationExpires { get; init; }
+
+    public bool HasSecondFactor { get; init; }
+
+    public bool HasPassword { get; init; }
+}
 
 internal sealed record FoundAlias(string Address, ImmutableArray<string> Targets);
 
@@ -27,22 +38,57 @@ internal sealed record DirectoryTotals(
 /// </summary>
 internal sealed class DirectorySearch(ISqlEngine engine)
 {
+    /// <summary>Sorting, filtering and matching full names read every user, so their scope is limited.</summary>
+    public const int SortedUsersMax = 50_000;
+
+    /// <summary>Returns whether the filter's domain, tenant or host has few enough users. It reads counters.</summary>
+    public async ValueTask<bool> CanSortAsync(SearchFilter filter, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => (filter.Domain?.Value ?? -filter.Tenant?.Value) is { } scope
+                ? session.NumberAsync($"SELECT {Total("users", "= $1")}", scope)
+                : session.NumberAsync("SELECT CAST(coalesce(sum(users), 0) AS bigint) FROM host_usage WHERE month = 0"),
+            cancellationToken).ConfigureAwait(false) <= SortedUsersMax;
+
     /// <summary>Lists users by domain and then by local part.</summary>
-    public ValueTask<ImmutableArray<FoundUser>> FindUsersAsync(SearchFilter filter, CancellationToken cancellationToken)
+    public ValueTask<ImmutableArray<FoundUser>> FindUsersAsync(
+        SearchFilter filter, CancellationToken cancellationToken) => FindUsersAsync(filter, new(), cancellationToken);
+
+    /// <param name="selection">Check <see cref="CanSortAsync"/> before passing anything but the default.</param>
+    public async ValueTask<ImmutableArray<FoundUser>> FindUsersAsync(
+        SearchFilter filter, UserSelection selection, CancellationToken cancellationToken)
     {
         var query = new Query();
-        var sql = "SELECT a.id, a.local_part, p.name, t.name, CAST(a.suspended OR t.is_suspended <> 0 AS integer), "
-            + "(SELECT CAST(coalesce(sum(f.octets), 0) AS bigint) FROM folder f WHERE f.mailbox = a.id) "
-            + "+ coalesce((SELECT collection_octets FROM mailbox WHERE id = a.id), 0) "
-            + $"FROM ({Addresses(query, "account", filter)}) p "
-            + "JOIN account a ON a.domain = p.domain AND a.folded = p.folded JOIN tenant t ON t.id = a.tenant "
-            + "ORDER BY p.domain_folded, p.folded";
-        return ListAsync(
+        if (selection.State is { } state)
+        {
+            query.Where(UserSelection.States[state]);
+        }
+
+        var withNames = filter.Text is not null && await CanSortAsync(filter, cancellationToken).ConfigureAwait(false);
+        var direction = selection.IsDescending ? " DESC" : "";
+        var page = selection.HasDefaultOrder ? Addresses(query, "account", filter, withNames)
+            : $"SELECT {UserSelection.Sorts[selection.Sort]} AS sort_key, "
+                + $"{Matches(query, "account", filter with { After = null }, withNames)} "
+                + $"ORDER BY sort_key{direction}, d.folded{direction}, x.folded{direction} "
+                + $"LIMIT {query.Add((long)filter.Limit)} OFFSET {query.Add(selection.Offset)}";
+        var sql = $"SELECT x.id, x.local_part, p.name, t.name, CAST({UserSelection.IsSuspended} AS integer), "
+            + $"{UserSelection.Octets}, x.display_name, {UserSelection.LastLogin}, {UserSelection.InvitationExpiry}, "
+            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer) FROM ({page}) p "
+            + "JOIN account x ON x.domain = p.domain AND x.folded = p.folded JOIN tenant t ON t.id = x.tenant "
+            + $"ORDER BY {(selection.HasDefaultOrder ? "" : $"p.sort_key{direction}, ")}"
+            + $"p.domain_folded{direction}, p.folded{direction}";
+        return await ListAsync(
             sql, query,
             static row => new FoundUser(
                 new AccountId(row.Number(0)), $"{row.Text(1)}@{row.Text(2)}", row.Text(3), row.Number(4) != 0,
-                row.Number(5)),
-            cancellationToken);
+                row.Number(5))
+            {
+                Name = row.IsNull(6) ? null : row.Text(6),
+                LastLogin = row.IsNull(7) ? null : row.Time(7),
+                InvitationExpires = row.IsNull(8) ? null : row.Time(8),
+                HasSecondFactor = row.Number(9) != 0,
+                HasPassword = row.Number(10) == 0,
+            },
+            cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Leaves out the aliases that forward a user's mail.</summary>
@@ -137,8 +183,13 @@ internal sealed class DirectorySearch(ISqlEngine engine)
             + $"LIMIT {query.Add((long)filter.Limit)}";
     }
 
-    /// <summary>Selects a page of the table "account" or "alias", reading only its index.</summary>
-    private static string Addresses(Query query, string table, SearchFilter filter)
+    /// <summary>Selects a page of the table "account" or "alias", in the order of its index.</summary>
+    private static string Addresses(Query query, string table, SearchFilter filter, bool withNames = false) =>
+        $"SELECT {Matches(query, table, filter, withNames)} ORDER BY d.folded, x.folded "
+        + $"LIMIT {query.Add((long)filter.Limit)}";
+
+    /// <summary>Returns the columns, tables and conditions of a query for addresses.</summary>
+    private static string Matches(Query query, string table, SearchFilter filter, bool withNames)
     {
         query.Where("x.domain = d.id");
         if (filter.After?.LastIndexOf('@') is >= 0 and var at)
@@ -164,12 +215,13 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 ? $"{query.Like("x.folded", "%", text[..sign], "")} AND "
                     + query.Like("d.folded", "", Folded.Domain(text[(sign + 1)..]), "%")
                 : $"({query.Like("x.folded", "%", text, "%")} OR "
+                    + (withNames ? $"{query.Like("x.folded_name", "%", text, "%")} OR " : "")
                     + $"{query.Like("d.folded", "%", Folded.Domain(text), "%")})");
         }
 
         // CROSS JOIN makes SQLite walk the domains in order, so that it can stop when the page is full.
-        return $"SELECT d.name, d.folded AS domain_folded, x.domain, x.folded FROM domain d CROSS JOIN {table} x "
-            + $"WHERE {query.Conditions} ORDER BY d.folded, x.folded LIMIT {query.Add((long)filter.Limit)}";
+        return $"d.name, d.folded AS domain_folded, x.domain, x.folded FROM domain d CROSS JOIN {table} x "
+            + $"WHERE {query.Conditions}";
     }
 
     private ValueTask<ImmutableArray<T>> ListAsync<T>(

@@ -85,7 +85,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                 null => DirectoryChange.NotFound,
                 var found when !SavedAppPasswords.Fits(found, keys) => DirectoryChange.Conflict,
                 var found => await session.ChangeRowAsync(
-                    SetKeys + ", credential_version = credential_version + 1 WHERE id = $5",
+                    SetKeys + ", must_change_password = 0, credential_version = credential_version + 1 WHERE id = $5",
                     [.. Values(keys), found.Id.Value]).ConfigureAwait(false),
             },
             cancellationToken);

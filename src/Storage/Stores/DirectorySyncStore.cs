@@ -18,8 +18,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
     private const int PageRows = 2000;
 
     private const string ListUsers =
-        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended, directory_no_login "
-        + "FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
+        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended, directory_no_login, "
+        + "display_name FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
 
     private const string ListAliases =
         "SELECT l.local_part, l.from_directory, t.target, l.from_group "
@@ -41,9 +41,12 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
 
     private const string SetLogin = Changed + "directory_no_login = $3" + OfUser;
 
+    private const string SetName = "UPDATE account SET display_name = $3, folded_name = $4" + OfUser;
+
     // App passwords share the salt of the password, so it stays while there are any.
     private const string Link =
         Changed + "directory_key = $3, stored_key = NULL, server_key = NULL, foreign_hash = NULL, "
+        + "display_name = coalesce($5, display_name), folded_name = coalesce($6, folded_name), "
         + "salt = CASE WHEN app_passwords IS NULL THEN NULL ELSE salt END" + OfUser + " AND folded = $4";
 
     /// <summary>Splits the steps into transactions, each with one action in one domain.</summary>
@@ -85,7 +88,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
                     ListUsers,
                     row => new StoredUser(
                         row.Number(0), new(domain, row.Text(1)), row.IsNull(2) ? null : row.Text(2),
-                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0),
+                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6)),
                     domain.Id.Value, after, PageRows).ConfigureAwait(false);
                 users.AddRange(page);
                 after = page.Length < PageRows ? null : page[^1].Address.Name;
@@ -242,7 +245,15 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
         var (user, domain) = (step.User!.Id, step.Address.Domain.Id.Value);
         if (step.Action == SyncAction.Link)
         {
-            return await session.RunAsync(Link, user, domain, step.Key, step.Address.Name).ConfigureAwait(false) > 0;
+            return await session.RunAsync(
+                Link, user, domain, step.Key, step.Address.Name, step.DisplayName, Folded.Person(step.DisplayName))
+                .ConfigureAwait(false) > 0;
+        }
+
+        if (step.Action == SyncAction.SetName)
+        {
+            return await session.RunAsync(SetName, user, domain, step.DisplayName, Folded.Person(step.DisplayName))
+                .ConfigureAwait(false) > 0;
         }
 
         if (step.Action == SyncAction.SetLogin)
@@ -293,8 +304,9 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             [.. batch.Where(step => !taken.Contains(step.Address.Name)).Take((int)Math.Clamp(left, 0, BatchRows))];
         await session.InsertAccountsAsync(
             domain,
-            done.Select(static step =>
-                new NewAccount(step.Address.LocalPart, Suspended: step.IsDisabled, DirectoryKey: step.Key)),
+            done.Select(static step => new NewAccount(
+                step.Address.LocalPart, Suspended: step.IsDisabled, DirectoryKey: step.Key,
+                DisplayName: step.DisplayName)),
             time.GetUtcNow()).ConfigureAwait(false);
         await InsertAliasesAsync(session, domain, done.FindAll(static step => !step.Targets.IsEmpty))
             .ConfigureAwait(false);

@@ -15,5 +15,7 @@ internal static class Folded
     public static string LocalPart(string localPart) => localPart.ToLowerInvariant();
 
     public static string Tenant(string tenant) => tenant.ToLowerInvariant();
+
+    public static string? Person(string? name) => name?.ToLowerInvariant();
 #pragma warning restore CA1308
 }

@@ -122,7 +122,10 @@ internal sealed class ImportPlan
             _domains.Values.Sum(domain => domain.NewUsers.Count),
             _domains.Values.Sum(domain => domain.NewAliases.Count),
             _kept,
-            [.. _faults.OrderBy(fault => fault.Line)]);
+            [.. _faults.OrderBy(fault => fault.Line)])
+        {
+            Added = [.. _domains.Values.SelectMany(domain => domain.NewUsers).OrderBy(user => user.Line)],
+        };
     }
 
     // The ASCII and Unicode forms of a name are the same domain.

@@ -17,7 +17,8 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
         + "WHERE a.foreign_hash IS NOT NULL AND a.suspended = FALSE AND t.is_suspended = 0 LIMIT $1";
 
     private const string SetForeignHash =
-        "UPDATE account SET foreign_hash = $1, stored_key = NULL, server_key = NULL, salt = CASE WHEN "
+        "UPDATE account SET must_change_password = 0, "
+        + "foreign_hash = $1, stored_key = NULL, server_key = NULL, salt = CASE WHEN "
         + "app_passwords IS NULL THEN NULL ELSE salt END, credential_version = credential_version + 1 WHERE id = $2";
 
     private const string AddAppPassword =

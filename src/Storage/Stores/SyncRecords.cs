@@ -18,7 +18,7 @@ internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)
 /// <param name="Key">The id of the user's directory entry, or null for a local user.</param>
 internal sealed record StoredUser(
     long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false,
-    bool HasNoLogin = false);
+    bool HasNoLogin = false, string? DisplayName = null);
 
 internal sealed record StoredAlias(
     HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory, bool IsGroup = false);
@@ -49,6 +49,7 @@ internal enum SyncAction
 
     /// <summary>Forwards a user's mail, by an alias with the user's own address.</summary>
     Forward,
+    SetName,
 }
 
 /// <param name="Address">The address of the user or alias after the step.</param>
@@ -65,6 +66,9 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
 
     /// <summary>For Add and SetLogin: the user receives mail, but cannot log in.</summary>
     public bool HasNoLogin { get; init; }
+
+    /// <summary>The user's full name, for Add, Link and SetName.</summary>
+    public string? DisplayName { get; init; }
 
     /// <summary>For SetAlias: the alias is that of a group.</summary>
     public bool IsGroup { get; init; }

@@ -130,7 +130,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             ? found
             : null;
 
-    private static async ValueTask SetAsync(ISqlSession session, string name, TenantTerms terms) =>
+    internal static async ValueTask SetAsync(ISqlSession session, string name, TenantTerms terms) =>
         _ = await session.RunAsync(
             TenantSql.Set, terms.IsSuspended ? 1L : 0L, terms.TotalOctets ?? -1, (long)(terms.UsersMax ?? -1),
             (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name)).ConfigureAwait(false);

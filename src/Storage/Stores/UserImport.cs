@@ -11,7 +11,8 @@ internal static class UserImport
 
     private const string SetPostmaster =
         "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = $5, "
-        + "suspended = $6, credential_version = credential_version + 1, "
+        + "suspended = $6, credential_version = credential_version + 1, must_change_password = $12, "
+        + "display_name = coalesce($10, display_name), folded_name = coalesce($11, folded_name), "
         + "storage_octets = coalesce(storage_octets, $9) WHERE domain = $7 AND folded = $8";
 
     public static async ValueTask<ImportResult> RunAsync(
@@ -86,14 +87,16 @@ internal static class UserImport
             _ = await session.RunAsync(
                 SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, user.Keys?.StoredKey.ToArray(),
                 user.Keys?.ServerKey.ToArray(), user.ForeignHash, user.Suspended, record.Id.Value,
-                ImportPlan.Postmaster, user.StorageOctets).ConfigureAwait(false);
+                ImportPlan.Postmaster, user.StorageOctets, user.DisplayName, Folded.Person(user.DisplayName),
+                user.MustChangePassword ? 1 : 0).ConfigureAwait(false);
         }
 
         await session.InsertAccountsAsync(
             record,
             users[false].Select(
                 static user => new NewAccount(
-                    user.LocalPart, user.Keys, user.ForeignHash, user.Suspended, user.StorageOctets)),
+                    user.LocalPart, user.Keys, user.ForeignHash, user.Suspended, user.StorageOctets,
+                    DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword)),
             now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))

@@ -5,6 +5,7 @@ internal static class LaterMigrations
 {
     public const string Undo =
         UndoSubjectsAndMx +
+        UndoPeople +
         UndoRecovery +
         UndoJobs +
         UndoOrigin +
@@ -49,6 +50,11 @@ internal static class LaterMigrations
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
 
     private const string UndoRecovery = "DROP TABLE body_walk; DROP TABLE IF EXISTS store_rollback; ";
+
+    private const string UndoPeople =
+        "DROP TABLE invitation; DROP TABLE last_login; ALTER TABLE account DROP COLUMN display_name; "
+        + "ALTER TABLE account DROP COLUMN folded_name; ALTER TABLE account DROP COLUMN must_change_password; "
+        + "ALTER TABLE auto_reply DROP COLUMN paused_ends; ALTER TABLE auto_reply DROP COLUMN time_zone; ";
 
     private const string UndoLocalCopies = "DROP TABLE body_tail; ALTER TABLE spool DROP COLUMN other_recipients; ";
 

@@ -81,7 +81,7 @@ public sealed class UserFileTests
 
         Assert.Equal(["{BLF-CRYPT}$2y$10$abc", "$6$salt$hash"], users.Users.Select(user => user.Password));
         Assert.Equal([false, true], users.Users.Select(user => user.Suspended));
-        Assert.Equal(["name", "local_part", "domain"], users.Unused);
+        Assert.Equal(["local_part", "domain"], users.Unused);
         Assert.Empty(aliases.Users);
         Assert.Equal(["*@x.test", "info@x.test"], aliases.Aliases.Select(alias => alias.Address));
         Assert.Equal(["ann@x.test", "bob@x.test"], aliases.Aliases[1].Targets);

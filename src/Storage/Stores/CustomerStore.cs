@@ -1,0 +1,74 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="Invitation">The administrator's invitation, or null if a password was chosen.</param>
+internal sealed record CustomerRows(
+    string Tenant, TenantTerms Terms, string? Domain, AdministratorRow? Administrator,
+    (byte[] Hash, DateTimeOffset Expires)? Invitation);
+
+/// <summary>Adds a tenant with its first domain and administrator in one commit.</summary>
+internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
+{
+    /// <returns>Null on success. Otherwise the object that exists already, and nothing was written.</returns>
+    public Task<(string Kind, string Name)?> AddAsync(CustomerRows customer, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                var taken = await FindTakenAsync(session, customer).ConfigureAwait(false);
+                if (taken is null)
+                {
+                    await InsertAsync(session, customer).ConfigureAwait(false);
+                }
+
+                return taken;
+            },
+            static taken => taken is null ? ChangeNotice.Everything : default, cancellationToken);
+
+    private static async ValueTask<(string Kind, string Name)?> FindTakenAsync(
+        ISqlSession session, CustomerRows customer)
+    {
+        if (await ExistsAsync("tenant", Folded.Tenant(customer.Tenant)).ConfigureAwait(false))
+        {
+            return ("tenant", customer.Tenant);
+        }
+
+        if (customer.Domain is { } domain
+            && await ExistsAsync("domain", Folded.Domain(domain), ImportPlan.OtherForm(domain)).ConfigureAwait(false))
+        {
+            return ("domain", domain);
+        }
+
+        return customer.Administrator is { Name: var name }
+            && await ExistsAsync("administrator", Folded.Tenant(name)).ConfigureAwait(false)
+            ? ("administrator", name) : null;
+
+        async ValueTask<bool> ExistsAsync(string table, params string[] names) =>
+            await session.NumberAsync($"SELECT id FROM {table} WHERE folded = ANY ($1)", [names]).ConfigureAwait(false)
+                is not null;
+    }
+
+    private async ValueTask InsertAsync(ISqlSession session, CustomerRows customer)
+    {
+        var tenant = new TenantId(await session.InsertTenantAsync(customer.Tenant).ConfigureAwait(false));
+        await TenantStore.SetAsync(session, customer.Tenant, customer.Terms).ConfigureAwait(false);
+        if (customer.Domain is { } domain)
+        {
+            _ = await session.InsertDomainAsync(customer.Tenant, domain, time.GetUtcNow()).ConfigureAwait(false);
+        }
+
+        if (customer.Administrator is null)
+        {
+            return;
+        }
+
+        var administrator = customer.Administrator with { Tenant = tenant };
+        _ = await AdministratorStore.InsertAsync(session, administrator).ConfigureAwait(false);
+        if (customer.Invitation is var (hash, expires))
+        {
+            _ = await InvitationStore.InsertAsync(session, [(new Invitee(null, administrator), hash)], expires)
+                .ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,91 @@
+using System.Buffers.Binary;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>The user or the administrator whom an invitation is for. Exactly one of them is set.</summary>
+internal sealed record Invitee(AccountRecord? User, AdministratorRow? Administrator = null)
+{
+    public long LoginId => User?.Id.Value ?? -Administrator!.Id;
+
+    public string Name => User?.Address ?? Administrator!.Name;
+
+    public TenantId? Tenant => User?.Tenant ?? Administrator!.Tenant;
+
+    /// <summary>Changes with the credentials. Each password of an administrator has a new salt.</summary>
+    public long Version =>
+        User?.CredentialVersion ?? BinaryPrimitives.ReadInt64LittleEndian(Administrator!.Keys.Salt.AsSpan());
+}
+
+/// <summary>Stores the hashes of invitation codes. A person has at most one, which bounds the table.</summary>
+internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
+{
+    /// <summary>Replaces earlier invitations of the same people.</summary>
+    public static async ValueTask<int> InsertAsync(
+        ISqlSession session, (Invitee Person, byte[] Hash)[] invitations, DateTimeOffset expires)
+    {
+        await session.InsertAsync(
+            "invitation",
+            [
+                new("owner", Array.ConvertAll(invitations, static one => one.Person.LoginId)),
+                new("hash", Array.ConvertAll(invitations, static one => one.Hash)),
+                new("tenant", Array.ConvertAll(invitations, static one => one.Person.Tenant?.Value ?? 0)),
+                new("version", Array.ConvertAll(invitations, static one => one.Person.Version)),
+                new("expires", Array.ConvertAll(invitations, _ => expires.ToUnixTimeMilliseconds())),
+            ],
+            "ON CONFLICT (owner) DO UPDATE SET hash = excluded.hash, tenant = excluded.tenant, "
+            + "version = excluded.version, expires = excluded.expires").ConfigureAwait(false);
+        return invitations.Length;
+    }
+
+    /// <inheritdoc cref="InsertAsync"/>
+    public Task AddAsync(
+        (Invitee Person, byte[] Hash)[] invitations, DateTimeOffset expires, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            session => InsertAsync(session, invitations, expires), static _ => default, cancellationToken);
+
+    public Task<DirectoryChange> RemoveAsync(AccountId user, CancellationToken cancellationToken) => engine.ChangeAsync(
+        default(ChangeNotice), session => session.ChangeRowAsync("DELETE FROM invitation WHERE owner = $1", user.Value),
+        cancellationToken);
+
+    /// <summary>Returns null unless the invitation can be accepted now.</summary>
+    public ValueTask<Invitee?> FindAsync(byte[] hash, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => FindAsync(session, hash), cancellationToken);
+
+    /// <summary>Sets the password and deletes the invitation in one commit, if the invitation is still valid.</summary>
+    public Task<DirectoryChange> AcceptAsync(
+        Invitee person, byte[] hash, ScramKeys keys, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(person.User?.DomainName),
+            async session =>
+            {
+                var isSet = await FindAsync(session, hash).ConfigureAwait(false) is not null && (person.User is { } user
+                    ? await UserStore.TrySetKeysAsync(session, user, keys, mustChange: false).ConfigureAwait(false)
+                    : await AdministratorStore.SetKeysAsync(session, -person.LoginId, keys).ConfigureAwait(false)
+                        == DirectoryChange.Done);
+                return isSet
+                    ? await session.ChangeRowAsync("DELETE FROM invitation WHERE hash = $1", hash).ConfigureAwait(false)
+                    : DirectoryChange.NotFound;
+            },
+            cancellationToken);
+
+    private async ValueTask<Invitee?> FindAsync(ISqlSession session, byte[] hash)
+    {
+        if (await session.ListAsync(
+            "SELECT owner, tenant, version FROM invitation WHERE hash = $1 AND expires > $2",
+            static row => (row.Number(0), row.Number(1), row.Number(2)), hash,
+            time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false) is not [var (owner, tenant, version)])
+        {
+            return null;
+        }
+
+        var person = owner > 0
+            ? new Invitee(await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false))
+            : new Invitee(null, await AdministratorStore.FindAsync(session, -owner).ConfigureAwait(false));
+        return person is { User: { Suspended: false, DirectoryKey: null } }
+            or { Administrator.IsTenantSuspended: false }
+            && (person.Tenant?.Value ?? 0) == tenant && person.Version == version ? person : null;
+    }
+}

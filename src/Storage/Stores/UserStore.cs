@@ -1,0 +1,61 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Stores the names of users, and passwords that may have to be changed at the next login.</summary>
+internal sealed class UserStore(ISqlEngine engine)
+{
+    /// <returns>False if the user's tenant or credentials have changed since the user was read.</returns>
+    public static async ValueTask<bool> TrySetKeysAsync(
+        ISqlSession session, AccountRecord user, ScramKeys keys, bool mustChange) =>
+        await session.RunAsync(
+            "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL, "
+            + "must_change_password = $5, credential_version = credential_version + 1 "
+            + "WHERE id = $6 AND tenant = $7 AND credential_version = $8",
+            keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(),
+            mustChange ? 1 : 0, user.Id.Value, user.Tenant.Value, user.CredentialVersion).ConfigureAwait(false) > 0;
+
+    /// <param name="written">Is called before the commit, for each user whose password was set.</param>
+    public Task SetKeysAsync(
+        (AccountRecord User, ScramKeys Keys)[] passwords, bool mustChange, Action<AccountRecord> written,
+        CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(
+                passwords.Select(static one => one.User.DomainName).Distinct().ToArray() is [var only] ? only : ""),
+            async session =>
+            {
+                foreach (var (user, keys) in passwords)
+                {
+                    if (await TrySetKeysAsync(session, user, keys, mustChange).ConfigureAwait(false))
+                    {
+                        written(user);
+                    }
+                }
+
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> SetNameAsync(AccountRecord user, string? name, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(user.DomainName),
+            session => session.ChangeRowAsync(
+                "UPDATE account SET display_name = $3, folded_name = $4 WHERE id = $1 AND tenant = $2", user.Id.Value,
+                user.Tenant.Value, name, Folded.Person(name)),
+            cancellationToken);
+
+    /// <summary>Ends the user's console sessions too, so that a new password needs the present one.</summary>
+    public Task<DirectoryChange> RequireChangeAsync(AccountRecord user, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(user.DomainName),
+            async session =>
+            {
+                _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
+                    .ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    "UPDATE account SET must_change_password = 1 WHERE id = $1 AND tenant = $2", user.Id.Value,
+                    user.Tenant.Value).ConfigureAwait(false);
+            },
+            cancellationToken);
+}
