@@ -21,6 +21,8 @@ using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Names;
+using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Pools;
 using MailCluster.Admin.Provisioning;
 using MailCluster.Admin.Quarantine;
@@ -74,6 +76,10 @@ internal static class AdminFeatures
             () => CertificateJson.Default, CertificateCommand.AddTo),
         new([typeof(UserOperations), typeof(Storage.Stores.SuspensionStore)], UserEndpoints.Map,
             () => UserJson.Default, UserCommand.AddTo),
+        new([typeof(AccessOperations), typeof(BulkOperations), typeof(CustomerOperations), typeof(Invitations),
+                typeof(InvitationStore), typeof(CustomerStore), typeof(UserStore)], OnboardingEndpoints.Map,
+            () => OnboardingJson.Default, OnboardingCommands.AddTo),
+        new([typeof(NameOperations)], NameEndpoints.Map, () => NameJson.Default, NameCommand.AddTo),
         new([typeof(DkimOperations), typeof(DkimKeyring), typeof(Storage.Stores.DkimRotationStore),
                 typeof(Storage.Stores.DomainSettingStore)], DkimEndpoints.Map, () => DkimJson.Default, null),
         new([typeof(ClientSettingsOperations), typeof(MtaStsOperations)], DiscoveryEndpoints.Map,
@@ -85,8 +91,8 @@ internal static class AdminFeatures
             AppPasswordCommand.AddTo),
         new([typeof(AliasOperations), typeof(AliasTargets)], AliasEndpoints.Map, () => AliasJson.Default,
             AliasCommand.AddTo),
-        new([typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts)], SieveEndpoints.Map,
-            () => SieveJson.Default, SieveCommand.AddTo),
+        new([typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts), typeof(RuleFolders)],
+            SieveEndpoints.Map, () => SieveJson.Default, SieveCommand.AddTo),
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
         new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,
             () => RemovedJson.Default, RemovedCommands.AddTo),

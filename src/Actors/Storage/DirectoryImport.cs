@@ -32,6 +32,10 @@ public sealed record ImportedUser(
 {
     /// <summary>The mailbox's own quota: null to inherit it, and -1 for none.</summary>
     internal long? StorageOctets { get; init; }
+
+    internal string? DisplayName { get; init; }
+
+    internal bool MustChangePassword { get; init; }
 }
 
 public sealed record ImportedAlias(int Line, string LocalPart, string Domain, ImmutableArray<string> Targets);
@@ -44,4 +48,8 @@ public sealed record ImportFault(int Line, string Reason);
 /// </summary>
 /// <param name="Kept">The number of users and aliases that already existed.</param>
 public sealed record ImportResult(
-    int Domains, int Users, int Aliases, int Kept, ImmutableArray<ImportFault> Faults);
+    int Domains, int Users, int Aliases, int Kept, ImmutableArray<ImportFault> Faults)
+{
+    /// <summary>The users that <see cref="Users"/> counts.</summary>
+    internal ImmutableArray<ImportedUser> Added { get; init; } = [];
+}

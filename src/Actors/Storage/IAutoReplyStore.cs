@@ -9,12 +9,23 @@ namespace MailCluster.Actors.Storage;
 /// </param>
 /// <param name="From">When replies start. Null means immediately.</param>
 /// <param name="Until">When replies stop (exclusive). Null means that they continue until the reply is removed.</param>
-public sealed record AutoReply(string Subject, string Text, DateTimeOffset? From, DateTimeOffset? Until);
+public sealed record AutoReply(string Subject, string Text, DateTimeOffset? From, DateTimeOffset? Until)
+{
+    /// <summary>The IANA time zone in which the user chose the days, or null for UTC.</summary>
+    internal string? TimeZone { get; init; }
+
+    /// <summary>The reply is kept for later, and is not sent.</summary>
+    internal bool IsOff { get; init; }
+}
 
 /// <summary>Stores out-of-office replies and the senders who have already received them.</summary>
 public interface IAutoReplyStore
 {
     ValueTask<AutoReply?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken);
+
+    /// <summary>Unlike <see cref="FindAsync"/>, also returns a reply that is turned off.</summary>
+    internal ValueTask<AutoReply?> FindSavedAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        FindAsync(mailbox, cancellationToken);
 
     /// <summary>Lists the mailboxes whose out-of-office reply has not expired.</summary>
     ValueTask<ImmutableArray<MailboxId>> ListMailboxesAsync(

@@ -104,7 +104,7 @@ internal sealed class AdministratorOperations(
     }
 
     /// <summary>A token that expires must not obtain a login that does not.</summary>
-    private static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
+    internal static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
         ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot manage administrators."));
 
     private static Refusal? Check(string password) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
@@ -7,7 +8,7 @@ namespace MailCluster.Admin.AutoReplies;
 /// <summary>The "user reply" command.</summary>
 internal static class ReplyCommand
 {
-    private const string DateForms = "2026-12-24 or 2026-12-24T09:30 (UTC)";
+    private const string DateForms = "2026-12-24 or 2026-12-24T09:30 (UTC or --time-zone)";
 
     public static void AddTo(AdminCommands commands) => commands.AddToGroup("user", Reply);
 
@@ -21,20 +22,23 @@ internal static class ReplyCommand
         };
         var from = Date("--from", "When replies start (default: now)");
         var until = Date("--until", "When replies stop; a date means the start of that day (default: never)");
-        var off = new Option<bool>("--off") { Description = "Turns the reply off" };
+        var off = new Option<bool>("--off") { Description = "Turns the reply off and keeps its text" };
+        var on = new Option<bool>("--on") { Description = "Turns the reply on again" };
+        var delete = new Option<bool>("--delete") { Description = "Deletes the reply with its text" };
+        var zone = new Option<string?>("--time-zone") { Description = "The zone of the dates, such as Europe/Berlin" };
         var json = new Option<bool>("--json") { Description = "Prints the current setting as a JSON object" };
         var command = new Command("reply", "Sets or shows a user's out-of-office reply")
         {
-            address, text, subject, from, until, off, json,
+            address, text, subject, from, until, zone, off, on, delete, json,
         };
         command.Validators.Add(result =>
         {
-            var isTextNeeded = result.GetResult(subject) is not null || result.GetResult(from) is not null
-                || result.GetResult(until) is not null;
-            var actions = new[] { result.GetResult(text) is not null, result.GetValue(off), result.GetValue(json) };
-            if (actions.Count(static isAsked => isAsked) > 1 || (isTextNeeded && !actions[0]))
+            var needsText = new[] { subject, from, until, zone }.Any(option => result.GetResult(option) is not null);
+            var hasText = result.GetResult(text) is not null;
+            if (new[] { off, on, delete, json }.Count(result.GetValue) > (hasText ? 0 : 1) || (needsText && !hasText))
             {
-                result.AddError("Use only one of --text, --off and --json. --subject, --from and --until need --text.");
+                result.AddError("Use only one of --text, --off, --on, --delete and --json. "
+                    + "--subject, --from, --until and --time-zone need --text.");
             }
         });
         command.SetExamples(
@@ -44,15 +48,25 @@ internal static class ReplyCommand
         {
             var user = arguments.GetRequiredValue(address);
             var path = $"users/{AdminClient.Escape(user)}/reply";
-            if (arguments.GetValue(off))
+            if (arguments.GetValue(delete))
             {
                 await client.DeleteAsync(path, cancellationToken);
-                terminal.Line($"The automatic reply of {user} was turned off.");
+                terminal.Line($"The automatic reply of {user} was deleted.");
+            }
+            else if (arguments.GetValue(off) || arguments.GetValue(on))
+            {
+                var state = new ReplyState(arguments.GetValue(on));
+                await client.SendAsync(HttpMethod.Patch, path, state, ReplyJson.Default.ReplyState, cancellationToken);
+                terminal.Line($"The automatic reply of {user} was turned {(state.Enabled ? "on" : "off")}.");
             }
             else if (arguments.GetValue(text) is { } wanted)
             {
-                var reply = new ReplyView(
-                    wanted, arguments.GetValue(subject), Value(arguments, from), Value(arguments, until));
+                var reply = new ReplyView(wanted, arguments.GetValue(subject))
+                {
+                    From = TimeOf(arguments.GetValue(from), arguments.GetValue(zone)),
+                    Until = TimeOf(arguments.GetValue(until), arguments.GetValue(zone)),
+                    TimeZone = arguments.GetValue(zone),
+                };
                 await client.SendAsync(HttpMethod.Put, path, reply, ReplyJson.Default.ReplyView, cancellationToken);
                 terminal.Line($"The automatic reply of {user} was set.");
             }
@@ -75,13 +89,22 @@ internal static class ReplyCommand
         if (reply.Text.Length == 0)
         {
             terminal.Line($"{user} has no automatic reply.");
+            if (reply.SavedText is { } saved)
+            {
+                terminal.Line($"This text is kept for --on:{Environment.NewLine}{saved}");
+            }
+
             return;
         }
 
+        string Write(DateTimeOffset time) => reply.TimeZone is { } zone && LocalDays.Find(zone) is { } days
+            ? string.Create(CultureInfo.InvariantCulture, $"{days.ToLocal(time):yyyy-MM-dd HH:mm:ss} {zone}")
+            : TimeText.Write(time);
+
         terminal.Table(["", ""], [
             ["Subject", reply.Subject ?? "Automatic reply: …"],
-            ["From", reply.From is { } from ? TimeText.Write(from) : "at once"],
-            ["Until", reply.Until is { } until ? TimeText.Write(until) : "ended by --off"],
+            ["From", reply.From is { } from ? Write(from) : "at once"],
+            ["Until", reply.Until is { } until ? Write(until) : "ended by --off"],
         ], "");
         terminal.Line(reply.Text);
     }
@@ -99,6 +122,11 @@ internal static class ReplyCommand
         return option;
     }
 
-    private static DateTimeOffset? Value(ParseResult arguments, Option<string?> option) =>
-        arguments.GetValue(option) is { } text && TimeText.TryParseDate(text, out var time) ? time : null;
+    /// <summary>A time with its own offset ignores the zone. The node refuses an unknown zone.</summary>
+    private static DateTimeOffset? TimeOf(string? text, string? zone) =>
+        text is null || !TimeText.TryParseDate(text, out var time) ? null
+        : zone is not null && LocalDays.Find(zone) is { } days
+            && DateTime.TryParse(text, CultureInfo.InvariantCulture, out var local)
+            && local.Kind == DateTimeKind.Unspecified ? days.ToInstant(local)
+        : time;
 }

@@ -21,6 +21,10 @@ internal static class ReplyEndpoints
             .WithDescription(
                 "Each sender gets the reply once in 7 days, and again after it changes. Mailing lists, automatic "
                 + "messages and junk get no reply.");
+        api.MapPatch("/users/{address}/reply",
+                (string address, ReplyState state, Caller caller, ReplyOperations replies, CancellationToken cancel) =>
+                    replies.SwitchAsync(caller, address, state.Enabled, cancel).NoContentAsync())
+            .Describe("switchReply", "Turns a user's out-of-office reply on or off, and keeps its text", 404, 409);
         api.MapDelete("/users/{address}/reply",
                 (string address, Caller caller, ReplyOperations replies, CancellationToken cancel) =>
                     replies.RemoveAsync(caller, address, cancel).NoContentAsync())

@@ -4,6 +4,9 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.AutoReplies;
 
+internal sealed record ReplyState(bool Enabled);
+
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ReplyView))]
+[JsonSerializable(typeof(ReplyState))]
 internal sealed partial class ReplyJson : JsonSerializerContext;

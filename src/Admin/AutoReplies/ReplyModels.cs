@@ -1,9 +1,19 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
 public sealed record ReplyView(
-    [property: Description("Plain text. Empty in a response if the user has no automatic reply")] string Text,
+    [property: Description("Plain text. Empty in a response if the user sends no reply")] string Text,
     [property: Description("Defaults to \"Automatic reply\" followed by the original subject")] string? Subject = null,
     [property: Description("When replies start, or null for immediately")] DateTimeOffset? From = null,
-    [property: Description("When replies stop, or null for no end date")] DateTimeOffset? Until = null);
+    [property: Description("When replies stop, or null for no end date")] DateTimeOffset? Until = null)
+{
+    [Description("The IANA time zone in which the console shows the days, such as Europe/Berlin. Default: UTC")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? TimeZone { get; init; }
+
+    [Description("In a response, the text of a reply that is turned off")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SavedText { get; init; }
+}

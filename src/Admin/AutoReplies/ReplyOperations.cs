@@ -19,16 +19,36 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
     public Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<ReplyView>(async account =>
         {
-            return await replies.FindAsync(account.Id.Mailbox, cancellationToken) is { } reply
-                ? new ReplyView(reply.Text, reply.Subject.Length == 0 ? null : reply.Subject, reply.From, reply.Until)
-                : new ReplyView("");
+            if (await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is not { } reply)
+            {
+                return new ReplyView("");
+            }
+
+            return new ReplyView(
+                reply.IsOff ? "" : reply.Text, reply.Subject is "" ? null : reply.Subject, reply.From, reply.Until)
+            {
+                TimeZone = reply.TimeZone,
+                SavedText = reply.IsOff ? reply.Text : null,
+            };
         });
 
     public async Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
         caller.Require(Permission.ChangeMailbox) ?? Check(reply) ?? await ChangeAsync(
-            caller, address, new AutoReply(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until),
+            caller, address,
+            new(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until) { TimeZone = reply.TimeZone },
             cancellationToken);
+
+    /// <summary>Turns the reply on or off. Its text and its period are kept.</summary>
+    public Task<Refusal?> SwitchAsync(Caller caller, string address, bool isOn, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken).RunAsync(async account =>
+            await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) switch
+            {
+                null when isOn => Refusal.Conflict("There is no reply", $"Set a text for {address} first."),
+                { } saved when saved.IsOff == isOn =>
+                    await ChangeAsync(caller, address, saved with { IsOff = !isOn }, cancellationToken),
+                _ => null,
+            });
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         caller.Require(Permission.ChangeMailbox) ?? await ChangeAsync(caller, address, null, cancellationToken);
@@ -49,6 +69,11 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
                 "The subject", $"Use at most {SubjectLengthMax} characters and no control characters.");
         }
 
+        if (reply.TimeZone is not null && LocalDays.Find(reply.TimeZone) is null)
+        {
+            return Refusal.Invalid("The time zone", LocalDays.Hint);
+        }
+
         return reply is { From: { } from, Until: { } until } && until <= from
             ? Refusal.Invalid(
                 "The end",
@@ -67,8 +92,8 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
             return Refusal.NotFound("user", address);
         }
 
-        var old = await replies.FindAsync(account.Id.Mailbox, cancellationToken);
-        using var audit = caller.Audit(reply is null ? "reply.remove" : "reply.set", account)
+        var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
+        using var audit = caller.Audit(reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set", account)
             .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
             .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
         if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))

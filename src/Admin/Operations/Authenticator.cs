@@ -25,7 +25,7 @@ internal enum SecondStep
 /// <summary>An administrator or a mailbox user who can log in to the console.</summary>
 /// <param name="Id">The id of the account, or the negated id of the administrator. It is never reused.</param>
 /// <param name="Stamp">Changes with the password. A web session that has another stamp must end.</param>
-internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step);
+internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step, bool MustChangePassword = false);
 
 /// <summary>Checks the passwords of console logins. The caller applies the limits on failed logins.</summary>
 internal sealed class Authenticator(AdministratorStore administrators, PasswordVerifier verifier, ISqlEngine engine)
@@ -86,7 +86,7 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         user.Id.Value,
         Stamp(user.Keys is { } keys ? keys.StoredKey.AsSpan() : Encoding.UTF8.GetBytes(user.ForeignHash ?? "")),
         new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },
-        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor));
+        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword);
 
     private static long Stamp(ReadOnlySpan<byte> credential) =>
         BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(credential));

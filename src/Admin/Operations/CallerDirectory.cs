@@ -41,6 +41,24 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
         && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } found
         && caller.Manages(found) ? found : null;
 
+    /// <summary>Returns each user once, or refuses the first address that is missing.</summary>
+    public async ValueTask<Outcome<AccountRecord[]>> FindUsersAsync(
+        Caller caller, IEnumerable<string> addresses, CancellationToken cancellationToken)
+    {
+        var users = new List<AccountRecord>();
+        foreach (var address in addresses)
+        {
+            if (await FindUserAsync(caller, address, cancellationToken) is not { } user)
+            {
+                return Refusal.NotFound("user", address);
+            }
+
+            users.Add(user);
+        }
+
+        return users.DistinctBy(static user => user.Id).ToArray();
+    }
+
     /// <summary>Resolves the optional tenant of a request. Without a name, it is the caller's own, if any.</summary>
     public async ValueTask<Outcome<TenantScope>> FindScopeAsync(
         Caller caller, string? name, CancellationToken cancellationToken)

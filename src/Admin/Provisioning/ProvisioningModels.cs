@@ -21,7 +21,8 @@ internal sealed record UserDefinition(
     [property: Description("A new user needs this or a hash. Without both, the password stays as it is")]
     string? Password = null,
     [property: Description(NewUser.HashDescription)] string? Hash = null,
-    bool Suspended = false);
+    bool Suspended = false,
+    [property: Description("The full name. Without it, the name stays as it is")] string? Name = null);
 
 internal sealed record AliasDefinition(IReadOnlyList<string> Targets);
 

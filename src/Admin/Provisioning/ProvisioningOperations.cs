@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Domains;
+using MailCluster.Admin.Names;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
 using MailCluster.Admin.SecondFactors;
@@ -22,7 +23,8 @@ namespace MailCluster.Admin.Provisioning;
 internal sealed class ProvisioningOperations(
     CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
     AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, ExportStore accounts,
-    IQuotaStore limits, AdministratorOperations administrators, AdministratorStore administratorStore)
+    IQuotaStore limits, AdministratorOperations administrators, AdministratorStore administratorStore,
+    NameOperations names)
 {
     private const string Inherit = "inherit";
 
@@ -76,10 +78,16 @@ internal sealed class ProvisioningOperations(
 
         var found = await CreateAsync(
             () => users.FindAsync(caller, address, cancellationToken),
-            () => users.AddAsync(caller, new(address, wanted.Password, wanted.Hash), cancellationToken));
+            () => users.AddAsync(
+                caller, new(address, wanted.Password, wanted.Hash) { Name = wanted.Name }, cancellationToken));
         if (found.IsRefused || await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
         {
             return found.Refusal ?? Refusal.NotFound("user", address);
+        }
+
+        if (wanted.Name is { } name && await names.SetAsync(caller, address, name, cancellationToken) is { } invalid)
+        {
+            return invalid;
         }
 
         if (!found.Value.IsNew && !HasPassword(user, wanted) && await users.SetPasswordAsync(

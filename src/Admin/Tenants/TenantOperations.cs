@@ -114,7 +114,7 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
             "The tenant is not empty", $"{name} has domains; remove them first: {NameList.Write(domains)}.");
     }
 
-    private static AuditEntry Record(AuditEntry audit, TenantTerms? old, TenantTerms? now) => audit
+    internal static AuditEntry Record(AuditEntry audit, TenantTerms? old, TenantTerms? now) => audit
         .Set("suspended", old?.IsSuspended, now?.IsSuspended).Set("totalOctets", old?.TotalOctets, now?.TotalOctets)
         .Set("maxUsers", old?.UsersMax, now?.UsersMax).Set("searchIndex", old?.HasSearchIndex, now?.HasSearchIndex)
         .Set("dmarc", old is null ? null : TextOf(old.Dmarc), now is null ? null : TextOf(now.Dmarc));

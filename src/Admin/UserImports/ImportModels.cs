@@ -55,4 +55,8 @@ public sealed record ImportView(
     [Description("The tenant named in the request, if the import created it or the dry run would create it")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CreatedTenant { get; init; }
+
+    [Description("The new, active users who have no password, for grantAccess")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? WithoutPassword { get; init; }
 }

@@ -72,11 +72,17 @@ internal sealed class ImportOperations(
             },
             cancellationToken);
         faults.AddRange(result.Faults.Select(fault => new ImportNote(fault.Line, fault.Reason)));
+        string[] withoutPassword =
+        [
+            .. result.Added.Where(static user => user is { Keys: null, ForeignHash: null, Suspended: false })
+                .Select(static user => $"{user.LocalPart}@{user.Domain}"),
+        ];
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
             [.. warnings, .. await WarningsAsync(caller, users, aliases, cancellationToken)])
         {
             CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
+            WithoutPassword = import.DryRun || faults.Count > 0 || withoutPassword is [] ? null : withoutPassword,
         };
     }
 

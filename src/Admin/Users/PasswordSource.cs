@@ -43,6 +43,16 @@ internal sealed class PasswordSource
         });
     }
 
+    /// <summary>Refuses a password or a hash together with the other option.</summary>
+    public void Exclude(Command command, Option<bool> other) => command.Validators.Add(result =>
+    {
+        if (result.GetValue(other)
+            && ((result.GetValue(_hash) ?? result.GetValue(_password)) is not null || result.GetValue(_standardInput)))
+        {
+            result.AddError($"Give a password or {other.Name}, not both.");
+        }
+    });
+
     public string? HashOf(ParseResult arguments) => arguments.GetValue(_hash)?.Trim('\r', '\n');
 
     /// <summary>

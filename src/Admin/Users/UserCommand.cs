@@ -3,6 +3,8 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Search;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Users;
@@ -16,18 +18,34 @@ internal static class UserCommand
     {
         var address = CommandArguments.User();
         var password = new PasswordSource();
-        var command = new Command("add", "Adds a user with a mailbox") { address };
+        var name = new Option<string?>("--name") { Description = "The user's full name" };
+        var mustChange = new Option<bool>("--must-change") { Description = "Forces a change at the first login" };
+        var invite = new Option<bool>("--invite") { Description = "Prints a link for choosing the password" };
+        var command = new Command("add", "Adds a user with a mailbox") { address, name, mustChange, invite };
         password.AddTo(command);
+        password.Exclude(command, invite);
         command.SetExamples(
             "user add ann@example.test",
+            "user add ann@example.test --name 'Ann Lee' --invite",
             "user add ann@example.test --hash '{SSHA256}zaG8JiQaY9LKITN2n/5UfepX45iWBnBaCyAVlEzGk+LCque3'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var user = arguments.GetRequiredValue(address);
+            var wanted = new NewUser(user)
+            {
+                Name = arguments.GetValue(name),
+                MustChangePassword = arguments.GetValue(mustChange),
+            };
+            if (arguments.GetValue(invite))
+            {
+                await OnboardingCommands.AddInvitedAsync(terminal, client, wanted, cancellationToken);
+                return;
+            }
+
             if (password.HashOf(arguments) is { } hash)
             {
                 await client.SendAsync(
-                    HttpMethod.Post, "users", new NewUser(user, Hash: hash), UserJson.Default.NewUser,
+                    HttpMethod.Post, "users", wanted with { Hash = hash }, UserJson.Default.NewUser,
                     cancellationToken);
                 terminal.Line($"User {user} was added with the imported password hash.");
                 return;
@@ -35,7 +53,7 @@ internal static class UserCommand
 
             var (text, isGenerated) = password.Read(arguments, terminal);
             await client.SendAsync(
-                HttpMethod.Post, "users", new NewUser(user, text), UserJson.Default.NewUser, cancellationToken);
+                HttpMethod.Post, "users", wanted with { Password = text }, UserJson.Default.NewUser, cancellationToken);
             terminal.Line(isGenerated ? $"User {user} was added with the password {text}" : $"User {user} was added.");
         });
     }
@@ -45,9 +63,18 @@ internal static class UserCommand
         var domain = CommandArguments.Domain();
         var json = JsonOption.ForArray(terminal);
         var command = new Command("list", "Lists the users of a domain") { domain, json };
-        command.SetExamples("user list example.test");
+        var details = new UserListOptions(command);
+        command.SetExamples("user list example.test", "user list example.test --sort storage-desc --state active");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
+            if (details.QueryOf(arguments, arguments.GetRequiredValue(domain)) is { } query)
+            {
+                var rows = await client.ListAsync(query, SearchJson.Default.PageFoundUserView, cancellationToken);
+                json.PrintListOr(
+                    arguments, rows, SearchJson.Default.FoundUserView, () => UserListOptions.Show(terminal, rows));
+                return;
+            }
+
             var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/users";
             var users = await client.ListAsync(path, UserJson.Default.PageUserView, cancellationToken);
             json.PrintListOr(arguments, users, UserJson.Default.UserView, () => terminal.Table(

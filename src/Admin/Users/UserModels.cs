@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -13,6 +14,14 @@ public sealed record UserView(
 {
     [Description("True if the user comes from the tenant's LDAP directory, which checks the password")]
     public bool FromDirectory { get; init; }
+
+    [Description("The user's full name")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Name { get; init; }
+
+    [Description(NewUser.MustChangeDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool MustChangePassword { get; init; }
 }
 
 public sealed record NewUser(
@@ -21,6 +30,20 @@ public sealed record NewUser(
     string? Password = null,
     [property: Description(NewUser.HashDescription)] string? Hash = null)
 {
+    [Description("The user's full name")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Name { get; init; }
+
+    [Description(MustChangeDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool MustChangePassword { get; init; }
+
+    [Description("Adds the user with neither a password nor a hash, for an invitation by grantAccess")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WithoutPassword { get; init; }
+
+    internal const string MustChangeDescription = "The password works only for choosing a new one in the console";
+
     internal const string HashDescription =
         "A password hash from another server, instead of the password: Dovecot's {SCHEME}value or crypt(3)'s $…";
 }

@@ -1,6 +1,8 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Names;
+using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -10,7 +12,7 @@ namespace MailCluster.Admin.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    SuspensionStore suspensions, AccountOptions options)
+    SuspensionStore suspensions, Invitations invitations, AccountOptions options)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
@@ -37,10 +39,12 @@ internal sealed class UserOperations(
             return Refusal.Invalid("The address", fault);
         }
 
-        var password = Read(user.Password, user.Hash);
-        if (password.IsRefused)
+        var password = user is { WithoutPassword: true, Password: null, Hash: null }
+            ? null : Read(user.Password, user.Hash);
+        if ((NameOperations.Check(user.Name) ?? password?.Refusal
+            ?? (user.MustChangePassword ? invitations.RequireConsole() : null)) is { } invalid)
         {
-            return password.Refusal;
+            return invalid;
         }
 
         if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
@@ -54,7 +58,7 @@ internal sealed class UserOperations(
         }
 
         using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
-        if (await TryCreateAsync(localPart, owned, password.Value, cancellationToken))
+        if (await TryCreateAsync(user, localPart, owned, password?.Value, cancellationToken))
         {
             return await FindAsync(caller, user.Address, cancellationToken);
         }
@@ -88,6 +92,12 @@ internal sealed class UserOperations(
             return Refusal.Conflict(
                 "The password is kept in a directory",
                 $"Change the password of {account.Address} in the organization's LDAP or Active Directory.");
+        }
+
+        if (account is { MustChangePassword: true, Keys: { } temporary } && caller.Account == account.Id
+            && given.Password is { } chosen && ScramSha256.Matches(temporary, chosen))
+        {
+            return Refusal.Invalid("The password", "Choose a password that differs from the temporary one.");
         }
 
         using var audit = caller.Audit("user.password", account);
@@ -162,23 +172,31 @@ internal sealed class UserOperations(
     private static UserView View(AccountRecord row) => new(
         row.Address, row.HasPassword, row.Suspended, row.Id.Value,
         row.ForeignHash is { } hash ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value.Scheme : null,
-        row.AppPasswords.Length) { FromDirectory = row.DirectoryKey is not null };
+        row.AppPasswords.Length)
+    {
+        FromDirectory = row.DirectoryKey is not null,
+        Name = row.DisplayName,
+        MustChangePassword = row.MustChangePassword,
+    };
 
     /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
     private async Task<bool> TryCreateAsync(
-        string localPart, DomainRecord owned, ForeignPassword password, CancellationToken cancellationToken)
+        NewUser user, string localPart, DomainRecord owned, ForeignPassword? password,
+        CancellationToken cancellationToken)
     {
-        var domain = owned.Name;
-        if (password is not ForeignPassword.Hash hash)
+        var (domain, hash) = (owned.Name, (password as ForeignPassword.Hash)?.Value.Text);
+        var keys = password is null or ForeignPassword.Hash ? null : KeysOf(password, null);
+        if (hash is null && user is { Name: null, MustChangePassword: false })
         {
-            var keys = KeysOf(password, null);
             return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
         }
 
-        var import = new DirectoryImport(null, [new ImportedUser(0, localPart, domain, null, hash.Value.Text)], [])
+        var row = new ImportedUser(0, localPart, domain, keys, hash)
         {
-            ConfinedTo = owned.Tenant,
+            DisplayName = PersonName.Clean(user.Name),
+            MustChangePassword = user.MustChangePassword,
         };
+        var import = new DirectoryImport(null, [row], []) { ConfinedTo = owned.Tenant };
         return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
     }
 

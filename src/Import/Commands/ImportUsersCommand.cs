@@ -20,11 +20,12 @@ internal sealed class ImportUsersCommand
 
     private readonly Terminal _terminal;
     private readonly AdminTarget _target = new();
+    private readonly AccessFile _access = new();
 
     private readonly Argument<string> _path = new("file")
     {
         Description = "The list of users: a Dovecot passwd-file, or a CSV file with a header row that names its "
-            + "columns, such as address, password, aliases, targets, quota and tenant",
+            + "columns, such as address, name, password, aliases, targets, quota and tenant",
     };
 
     private readonly Option<string?> _format = new("--format")
@@ -72,9 +73,11 @@ internal sealed class ImportUsersCommand
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
             made._dryRun, made._json,
         };
+        made._access.AddTo(command);
         made._target.AddTo(command);
         command.SetExamples(
             "import users customers.csv --tenant 'Example Ltd' --dry-run",
+            "import users staff.csv --access invitation --access-file links.csv",
             "import users /etc/dovecot/users --domain example.test --aliases /etc/postfix/virtual");
         command.SetAction(made.RunAsync);
         return command;
@@ -121,6 +124,12 @@ internal sealed class ImportUsersCommand
         Refuse(files, list.Faults);
 
         using var client = _target.Connect(arguments);
+        var grantsAccess = _access.IsWanted(arguments);
+        if (grantsAccess)
+        {
+            await _access.CheckAsync(arguments, client, cancellationToken);
+        }
+
         var users = WithKeys(list.Users, clear, _target.ScramIterations(arguments), cancellationToken);
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
@@ -145,10 +154,14 @@ internal sealed class ImportUsersCommand
         else
         {
             Array.ForEach(warnings, warning => _terminal.Error.WriteLine($"Warning: {files.Describe(warning)}"));
-            Show(result, list, isDryRun);
+            Show(result, list, isDryRun, grantsAccess);
         }
 
         Refuse(files, result.Faults);
+        if (grantsAccess && !isDryRun)
+        {
+            await _access.WriteAsync(arguments, _terminal, client, result.WithoutPassword ?? [], cancellationToken);
+        }
     }
 
     internal static void ReadInto(UserList list, SourceFiles files, string? format)
@@ -236,7 +249,7 @@ internal sealed class ImportUsersCommand
             $"{string.Join(Environment.NewLine, lines)}{rest}{Environment.NewLine}{result}");
     }
 
-    private void Show(ImportView result, UserList list, bool isDryRun)
+    private void Show(ImportView result, UserList list, bool isDryRun, bool grantsAccess)
     {
         if (list.Unused.Count > 0)
         {
@@ -250,7 +263,7 @@ internal sealed class ImportUsersCommand
         }
 
         var without = list.Users.Count(user => user.Password is null);
-        if (without > 0)
+        if (without > 0 && !grantsAccess)
         {
             _terminal.Line($"{Number(without)} users have no password in the file: set one with \"user passwd\".");
         }

@@ -13,9 +13,11 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
     private const int SendersMax = 1000;
 
     private const string Set =
-        "INSERT INTO auto_reply (mailbox, subject, text, starts, ends) SELECT id, $2, $3, $4, $5 FROM mailbox "
+        "INSERT INTO auto_reply (mailbox, subject, text, starts, ends, paused_ends, time_zone) "
+        + "SELECT id, $2, $3, $4, $5, $6, $7 FROM mailbox "
         + "WHERE id = $1 ON CONFLICT (mailbox) DO UPDATE SET subject = excluded.subject, text = excluded.text, "
-        + "starts = excluded.starts, ends = excluded.ends";
+        + "starts = excluded.starts, ends = excluded.ends, paused_ends = excluded.paused_ends, "
+        + "time_zone = excluded.time_zone";
 
     // Runs before the sender is recorded, so that two nodes lock the rows of a mailbox in the same order.
     private const string Forget =
@@ -28,13 +30,14 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
 
     private static readonly long s_always = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();
 
-    public ValueTask<AutoReply?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+    public async ValueTask<AutoReply?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        await FindSavedAsync(mailbox, cancellationToken).ConfigureAwait(false) is { IsOff: false } reply ? reply : null;
+
+    public ValueTask<AutoReply?> FindSavedAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            async session => await session.ListAsync(
-                "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
-                static row => new AutoReply(
-                    row.Text(0), row.Text(1), Time(row.Number(2), s_always), Time(row.Number(3), SpoolText.Never)),
-                mailbox.Value).ConfigureAwait(false) is [var found] ? found : null,
+            session => session.FindAsync(
+                "SELECT subject, text, starts, ends, paused_ends, time_zone FROM auto_reply WHERE mailbox = $1", Read,
+                mailbox.Value),
             cancellationToken);
 
     public ValueTask<ImmutableArray<MailboxId>> ListMailboxesAsync(
@@ -63,7 +66,8 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                     return await session.RunAsync(
                         Set, mailbox.Value, SpoolText.Storable(reply.Subject), SpoolText.Storable(reply.Text),
                         reply.From?.ToUnixTimeMilliseconds() ?? s_always,
-                        SpoolText.Due(reply.Until)).ConfigureAwait(false) == 1;
+                        reply.IsOff ? 0 : SpoolText.Due(reply.Until), reply.IsOff ? SpoolText.Due(reply.Until) : null,
+                        reply.TimeZone).ConfigureAwait(false) == 1;
                 }
 
                 _ = await session.RunAsync("DELETE FROM auto_reply WHERE mailbox = $1", mailbox.Value)
@@ -86,6 +90,18 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                     .ConfigureAwait(false) == 1;
             },
             cancellationToken);
+
+    private static AutoReply Read(ISqlRow row)
+    {
+        // A node of version 0.6.0 sets a new end without clearing the paused one.
+        var isOff = row.Number(3) == 0 && !row.IsNull(4);
+        return new(
+            row.Text(0), row.Text(1), Time(row.Number(2), s_always), Time(row.Number(isOff ? 4 : 3), SpoolText.Never))
+        {
+            IsOff = isOff,
+            TimeZone = row.IsNull(5) ? null : row.Text(5),
+        };
+    }
 
     private static DateTimeOffset? Time(long milliseconds, long unlimited) =>
         milliseconds == unlimited ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);

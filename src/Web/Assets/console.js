@@ -17,6 +17,14 @@ function enhance() {
   for (const button of document.querySelectorAll("button[data-copy][hidden]")) {
     button.hidden = false;
   }
+  for (const part of document.querySelectorAll("[data-select-all][hidden]")) {
+    part.hidden = false;
+  }
+  for (const list of document.querySelectorAll("select[data-local-zone]")) {
+    const zone = timeFormats.minutes.resolvedOptions().timeZone;
+    list.value = [...list.options].some((option) => option.value === zone) ? zone : list.value;
+    delete list.dataset.localZone;
+  }
 }
 
 async function copy(button) {
@@ -89,6 +97,13 @@ document.addEventListener("input", async ({ target }) => {
     if (response?.ok && text === target.value) {
       target.list.replaceChildren(...(await response.text()).split("\n").map((name) => new Option("", name)));
     }
+  }
+});
+
+// Selects all rows of a list, or none.
+document.addEventListener("change", ({ target }) => {
+  if (target.closest("[data-select-all]")) {
+    target.form.querySelectorAll("td input[type=checkbox]").forEach((box) => { box.checked = target.checked; });
   }
 });
 

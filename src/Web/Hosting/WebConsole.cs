@@ -13,6 +13,8 @@ internal sealed class WebConsole : IDisposable
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
         + "form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
+    private const string NewPasswordPath = "/login/new-password";
+
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
     private readonly ConsoleAssets _assets;
@@ -69,9 +71,13 @@ internal sealed class WebConsole : IDisposable
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
     }
 
+    private static bool MayOpen(Visit visit, PageEntry page) => visit.Session is { IsNewPasswordNext: true }
+        ? page.Stage == LoginStage.Anonymous || visit.Path is NewPasswordPath or "/logout"
+        : visit.Stage >= page.Stage;
+
     /// <summary>Returns the URL of the login step that the browser has to pass first.</summary>
     private static string LoginUrl(Visit visit) => Urls.To(
-        visit.Session is null ? "/login" : "/login/second-step",
+        visit.Session is null ? "/login" : visit.Session.IsNewPasswordNext ? NewPasswordPath : "/login/second-step",
         ("next", visit.Path == "/" ? null : visit.Url),
         ("ended", visit.Session is not null ? null
             : visit.Action is not null ? "form" : ConsoleSessions.HasCookie(visit.Http) ? "session" : null));
@@ -116,7 +122,7 @@ internal sealed class WebConsole : IDisposable
             return Problem.Unreadable;
         }
 
-        if (visit.Stage < page.Stage)
+        if (!MayOpen(visit, page))
         {
             renderer.Redirect(LoginUrl(visit));
             return null;
@@ -153,7 +159,7 @@ internal sealed class WebConsole : IDisposable
 
             // A client can take hours to send a form, and its login may have been revoked meanwhile.
             await _services.GetRequiredService<ConsoleSessions>().ResumeAsync(visit);
-            if (visit.Stage < page.Stage)
+            if (!MayOpen(visit, page))
             {
                 renderer.Redirect(LoginUrl(visit));
                 return null;

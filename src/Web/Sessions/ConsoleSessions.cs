@@ -13,8 +13,12 @@ namespace MailCluster.Web.Sessions;
 /// <param name="Caller">The caller to pass to operations, with the client's address.</param>
 internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Caller)
 {
-    public LoginStage Stage =>
-        Login.Step == SecondStep.None || Stored.HasPassedSecondStep ? LoginStage.Complete : LoginStage.Password;
+    public LoginStage Stage => (Login.Step == SecondStep.None || Stored.HasPassedSecondStep)
+        && !Login.MustChangePassword ? LoginStage.Complete : LoginStage.Password;
+
+    /// <summary>A new password is chosen after proving a second factor, but before setting one up.</summary>
+    public bool IsNewPasswordNext =>
+        Login.MustChangePassword && (Login.Step != SecondStep.Verify || Stored.HasPassedSecondStep);
 }
 
 /// <summary>

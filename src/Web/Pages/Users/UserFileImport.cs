@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.UserImports;
 using MailCluster.Import;
@@ -25,7 +26,7 @@ internal sealed record UserFileReport(UserList Rows, ImportView Summary);
 
 /// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
 internal sealed class UserFileImport(
-    ImportOperations imports, ConsoleKeys keys, AccountOptions options, TimeProvider time)
+    ImportOperations imports, AccessOperations access, ConsoleKeys keys, AccountOptions options, TimeProvider time)
 {
     /// <summary>
     /// A longer file is refused before it is parsed. It allows for comments and for one target a row.
@@ -75,6 +76,20 @@ internal sealed class UserFileImport(
         {
             _ = _percents.TryRemove(login.Id, out _);
         }
+    }
+
+    /// <summary>Gives links or passwords to the users whom an import has added without a password.</summary>
+    public async Task<AccessList> GrantAsync(
+        Caller caller, ImportView import, string kind, CancellationToken cancellationToken)
+    {
+        var all = new AccessList([], []);
+        foreach (var users in (import.WithoutPassword ?? []).Chunk(AccessOperations.UsersMax))
+        {
+            var part = await access.GrantAsync(caller, new(users, kind), cancellationToken);
+            all = part.IsRefused ? all.WithSkipped(users, part.Refusal.Detail) : all.With(part.Value);
+        }
+
+        return all;
     }
 
     /// <summary>

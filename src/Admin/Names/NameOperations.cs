@@ -1,0 +1,37 @@
+using MailCluster.Admin.Operations;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Names;
+
+/// <summary>Manages the full names of users. Colleagues rely on them, so users cannot change their own.</summary>
+internal sealed class NameOperations(CallerDirectory lookup, UserStore users)
+{
+    public static Refusal? Check(string? name) => name is null || PersonName.IsValid(name) ? null
+        : Refusal.Invalid("The name", $"Use at most {PersonName.LengthMax} characters and no control characters.");
+
+    public Task<Outcome<NameView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+            .SelectAsync(static user => new NameView(user.DisplayName ?? ""));
+
+    public Task<Refusal?> SetAsync(Caller caller, string address, string text, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).Validate(() => Check(text))
+        .RunAsync(async user =>
+        {
+            var name = PersonName.Clean(text);
+            if (name == user.DisplayName)
+            {
+                return null;
+            }
+
+            if (user.DirectoryKey is not null)
+            {
+                return Refusal.Conflict(
+                    "The name is kept in a directory",
+                    $"Change the name of {user.Address} in the organization's LDAP or Active Directory.");
+            }
+
+            using var audit = caller.Audit("user.name", user).Set("name", user.DisplayName, name);
+            return Refusal.From(await users.SetNameAsync(user, name, cancellationToken), "user", address);
+        });
+}

@@ -1,0 +1,122 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Onboarding;
+
+/// <summary>Gives users a way to log in: an invitation link or a generated password.</summary>
+internal sealed class AccessOperations(
+    CallerDirectory lookup, UserStore users, InvitationStore store, Invitations invitations, AccountOptions options)
+{
+    /// <summary>Hashing this many passwords takes a fraction of a second, and their commit is short.</summary>
+    public const int UsersMax = 200;
+
+    /// <summary>Checks everything but the users, so that it can run before they are added.</summary>
+    public Refusal? Check(Caller caller, AccessRequest request) => RequireStaff(caller) ?? request switch
+    {
+        { Users.Count: > UsersMax } => Refusal.Invalid("The list of users", $"Send at most {UsersMax} at a time."),
+        { ValidHours: < 1 or > Invitations.HoursMax } =>
+            Refusal.Invalid("The validity", $"Use 1 to {Invitations.HoursMax} hours."),
+        { Access: AccessRequest.Password } => null,
+        { Access: AccessRequest.Invitation or AccessRequest.Temporary } => invitations.RequireConsole(),
+        _ => Refusal.Invalid("The access", $"Use {AccessRequest.Forms}."),
+    };
+
+    /// <summary>An unknown user refuses the whole request. One who could not use the access is skipped.</summary>
+    public async Task<Outcome<AccessList>> GrantAsync(
+        Caller caller, AccessRequest request, CancellationToken cancellationToken)
+    {
+        var found = Check(caller, request) ?? await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var granted = new List<AccessView>();
+        foreach (var tenant in found.Value.Where(static user => ObstacleOf(user) is null)
+            .GroupBy(static user => user.Tenant))
+        {
+            granted.AddRange(request.Access == AccessRequest.Invitation
+                ? await InviteAsync(caller, [.. tenant], request.ValidHours, cancellationToken)
+                : await GenerateAsync(caller, [.. tenant], request.Access, cancellationToken));
+        }
+
+        var skipped = found.Value.ExceptBy(granted.Select(static one => one.Address), static user => user.Address)
+            .Select(static user =>
+                new SkippedUser(user.Address, ObstacleOf(user) ?? "The user was changed meanwhile. Try again."));
+        return new AccessList(granted, [.. skipped]);
+    }
+
+    public Task<Refusal?> RevokeInvitationAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ResetPassword, address, cancellationToken).RunAsync(async user =>
+        {
+            using var audit = caller.Audit("invitation.revoke", user);
+            return Refusal.From(await store.RemoveAsync(user.Id, cancellationToken), "invitation for", address);
+        });
+
+    /// <summary>Makes the present password good only for choosing a new one.</summary>
+    public Task<Refusal?> RequireChangeAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ResetPassword, address, cancellationToken)
+        .Validate(() => RequireStaff(caller) ?? invitations.RequireConsole()).RunAsync(async user =>
+        {
+            if (user is { Keys: null, ForeignHash: null })
+            {
+                return Refusal.Conflict("There is no password", $"{user.Address} has no password on this server.");
+            }
+
+            using var audit = caller.Audit("user.require-change", user);
+            return Refusal.From(await users.RequireChangeAsync(user, cancellationToken), "user", address);
+        });
+
+    /// <summary>Users must not replace their own password without giving the present one.</summary>
+    private static Refusal? RequireStaff(Caller caller) =>
+        caller.Require(Permission.ReadTenant) ?? caller.Require(Permission.ResetPassword);
+
+    private static string? ObstacleOf(AccountRecord user) =>
+        user.DirectoryKey is not null ? "The password is kept in a directory."
+        : user.Suspended ? "The user is suspended."
+        : null;
+
+    private static AuditScope Audit(Caller caller, AccountRecord[] people, string access) =>
+        caller.Audit("user.access", people[0].Tenant, people is [var only] ? only.Address : people[0].DomainName)
+            .Set("access", null, access).Set("users", null, people.Length);
+
+    private async Task<IEnumerable<AccessView>> InviteAsync(
+        Caller caller, AccountRecord[] people, int? hours, CancellationToken cancellationToken)
+    {
+        var expires = invitations.ExpiryFor(caller, hours);
+        var links = Array.ConvertAll(people, _ => invitations.NewLink());
+        using var audit = Audit(caller, people, AccessRequest.Invitation);
+        foreach (var user in people)
+        {
+            audit.Add("invitation.add", user.Tenant, user.Address, user.Id).Set("expires", null, expires);
+        }
+
+        await store.AddAsync(
+            [.. people.Zip(links, static (user, link) => (new Invitee(user), link.Hash))], expires, cancellationToken);
+        return people.Zip(
+            links, (user, link) => new AccessView(user.Address, user.DisplayName, null, link.Link, expires));
+    }
+
+    private async Task<IEnumerable<AccessView>> GenerateAsync(
+        Caller caller, AccountRecord[] people, string access, CancellationToken cancellationToken)
+    {
+        var passwords = people.ToDictionary(static user => user.Id, _ => GeneratedPassword.Make());
+        var keys = await Task.Run(
+            () => Array.ConvertAll(
+                people, user => (user, PasswordHasher.HashFor(user, passwords[user.Id], options.Iterations))),
+            cancellationToken);
+        var granted = new List<AccessView>();
+        using var audit = Audit(caller, people, access);
+        await users.SetKeysAsync(
+            keys, mustChange: access == AccessRequest.Temporary,
+            user =>
+            {
+                audit.Add("user.password", user.Tenant, user.Address, user.Id);
+                granted.Add(new(user.Address, user.DisplayName, passwords[user.Id]));
+            },
+            cancellationToken);
+        return granted;
+    }
+}

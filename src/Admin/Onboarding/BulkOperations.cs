@@ -1,0 +1,51 @@
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Users;
+
+namespace MailCluster.Admin.Onboarding;
+
+/// <summary>Runs one operation for several users. Each has its own commit and audit entry.</summary>
+internal sealed class BulkOperations(CallerDirectory lookup, UserOperations users, AccessOperations access)
+{
+    /// <summary>An unknown user refuses the whole request. Any other refusal skips only its user.</summary>
+    public async Task<Outcome<BulkView>> RunAsync(
+        Caller caller, BulkRequest request, CancellationToken cancellationToken)
+    {
+        Func<string, Task<Refusal?>>? run = request.Action switch
+        {
+            "suspend" => user => users.SuspendAsync(caller, user, isSuspended: true, cancellationToken),
+            "resume" => user => users.SuspendAsync(caller, user, isSuspended: false, cancellationToken),
+            "remove" => user => users.RemoveAsync(caller, user, forGood: false, cancellationToken),
+            "require-change" => user => access.RequireChangeAsync(caller, user, cancellationToken),
+            "revoke-invitation" => user => access.RevokeInvitationAsync(caller, user, cancellationToken),
+            _ => null,
+        };
+        var invalid = run is null ? Refusal.Invalid("The action", $"Use {BulkRequest.Forms}.")
+            : request.Users.Count > AccessOperations.UsersMax
+                ? Refusal.Invalid("The list of users", $"Send at most {AccessOperations.UsersMax} at a time.")
+            : null;
+        var found = caller.Require(Permission.ReadTenant) ?? caller.Require(PermissionFor(request.Action)) ?? invalid
+            ?? await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var (changed, skipped) = (new List<string>(), new List<SkippedUser>());
+        foreach (var user in found.Value)
+        {
+            if (await run!(user.Address) is { } refusal)
+            {
+                skipped.Add(new(user.Address, refusal.Detail));
+            }
+            else
+            {
+                changed.Add(user.Address);
+            }
+        }
+
+        return new BulkView(changed, skipped);
+    }
+
+    public static Permission PermissionFor(string action) =>
+        action is "suspend" or "resume" or "remove" ? Permission.ChangeTenant : Permission.ResetPassword;
+}

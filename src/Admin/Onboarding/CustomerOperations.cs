@@ -1,0 +1,78 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Tenants;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Onboarding;
+
+/// <summary>Adds a tenant with its first domain and administrator: all of them, or none.</summary>
+internal sealed class CustomerOperations(
+    CustomerStore store, Invitations invitations, AccountOptions options, TimeProvider time)
+{
+    public async Task<Outcome<CustomerView>> AddAsync(
+        Caller caller, NewCustomer customer, CancellationToken cancellationToken)
+    {
+        var terms = caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(customer.Name)
+            ?? CheckDomain(customer.Domain) ?? CheckAdministrator(caller, customer)
+            ?? TenantOperations.Apply(new TenantTerms(), new(null, customer.TotalStorage, customer.MaxUsers));
+        if (terms.IsRefused)
+        {
+            return terms.Refusal;
+        }
+
+        var rows = new CustomerRows(customer.Name, terms.Value, customer.Domain, null, null);
+        AccessView? access = null;
+        if (customer.Administrator is { } name)
+        {
+            // Nobody learns the generated password. The invitation replaces it.
+            var keys = PasswordHasher.Hash(customer.Password ?? GeneratedPassword.Make(), options.Iterations);
+            var ((link, hash), expires) = (invitations.NewLink(), invitations.ExpiryFor(caller, null));
+            access = customer.Password is null ? new(name, null, null, link, expires) : new(name, null);
+            rows = rows with
+            {
+                Administrator = new(
+                    AdministratorStore.NewId(), name, null, (int)Role.TenantAdministrator, keys, time.GetUtcNow()),
+                Invitation = customer.Password is null ? (hash, expires) : null,
+            };
+        }
+
+        using var audit = Audit(caller, rows);
+        return await store.AddAsync(rows, cancellationToken) is var (kind, taken)
+            ? Refusal.From(DirectoryChange.AlreadyExists, kind, taken)!
+            : new CustomerView(customer.Name, customer.Domain, access);
+    }
+
+    private static AuditScope Audit(Caller caller, CustomerRows rows)
+    {
+        var audit = caller.Audit("tenant.add", null, rows.Tenant);
+        TenantOperations.Record(audit, null, rows.Terms).NewTenant = rows.Tenant;
+        if (rows.Domain is { } domain)
+        {
+            audit.Add("domain.add", null, domain).Set("tenant", null, rows.Tenant).NewTenant = rows.Tenant;
+        }
+
+        if (rows.Administrator is { Name: var name })
+        {
+            audit.Add("admin.add", null, name).Set("role", null, Role.TenantAdministrator.Name()).NewTenant =
+                rows.Tenant;
+        }
+
+        return audit;
+    }
+
+    private static Refusal? CheckDomain(string? domain) =>
+        domain is not null && MailAddressText.DomainFault(domain) is { } fault
+            ? Refusal.Invalid("The domain", fault) : null;
+
+    private Refusal? CheckAdministrator(Caller caller, NewCustomer customer) => customer switch
+    {
+        { Administrator: null, Password: null } => null,
+        { Administrator: null } => Refusal.Invalid("The administrator", "Name the person whom the password is for."),
+        _ when Grant.CheckName(customer.Administrator) is { } invalid =>
+            Refusal.Invalid("The administrator", invalid.Detail),
+        _ => AdministratorOperations.RequireLasting(caller)
+            ?? (customer.Password is null ? invitations.RequireConsole() : null),
+    };
+}

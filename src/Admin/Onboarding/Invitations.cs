@@ -1,0 +1,68 @@
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Onboarding;
+
+/// <summary>Makes and accepts the links with which people choose their own password.</summary>
+internal sealed class Invitations(
+    InvitationStore store, PublicEndpoints endpoints, Authenticator authenticator, AccountOptions options,
+    TimeProvider time)
+{
+    public const int HoursMax = 30 * 24;
+    private const int DefaultHours = 7 * 24;
+
+    /// <summary>160 bits, so that neither a slow hash nor a limit on attempts is needed.</summary>
+    private const int CodeLength = 40;
+
+    private static readonly Refusal s_invalid = new(
+        RefusalKind.NotFound, "This link is no longer valid",
+        "It has expired, or was used or replaced. If you have chosen a password, log in with it. Otherwise, ask your "
+        + "administrator for a new link.");
+
+    /// <summary>Refuses what a person could finish only in the console, if this node has none.</summary>
+    public Refusal? RequireConsole() => endpoints.WebOrigin is not null ? null : Refusal.Conflict(
+        "There is no console", "People choose their password in the console. Add a listener to Web.Bindings first.");
+
+    public (string Link, byte[] Hash) NewLink()
+    {
+        var code = RandomNumberGenerator.GetHexString(CodeLength, lowercase: true);
+        return ($"{endpoints.WebOrigin}/console/invitation?code={code}", HashOf(code));
+    }
+
+    /// <summary>A link does not outlast the token that made it.</summary>
+    public DateTimeOffset ExpiryFor(Caller caller, int? hours)
+    {
+        var wanted = time.GetUtcNow().AddHours(hours ?? DefaultHours);
+        return caller.Expires < wanted ? caller.Expires.Value : wanted;
+    }
+
+    /// <summary>Changes nothing, because mail scanners and chat previews open links too.</summary>
+    public async Task<Outcome<Invitee>> FindAsync(string code, CancellationToken cancellationToken) =>
+        await store.FindAsync(HashOf(code), cancellationToken) is { } person ? person : s_invalid;
+
+    /// <summary>Sets the password and uses the link up. A second factor stays in force.</summary>
+    /// <param name="source">The client's IP address, for the audit log.</param>
+    public async Task<Outcome<Login>> AcceptAsync(
+        string code, string password, string source, CancellationToken cancellationToken)
+    {
+        if (await store.FindAsync(HashOf(code), cancellationToken) is not { } person
+            || await authenticator.FindAsync(person.LoginId, cancellationToken) is not { } login)
+        {
+            return s_invalid;
+        }
+
+        var caller = login.Caller with { Source = source };
+        //RULE
+        var keys = PasswordHasher.HashFor(person.User, password, options.Iterations);
+        using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
+        return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
+            && await authenticator.FindAsync(person.LoginId, cancellationToken) is { } renewed ? renewed : s_invalid;
+    }
+
+    private static byte[] HashOf(string code) => SHA256.HashData(Encoding.UTF8.GetBytes(code));
+}
