@@ -133,7 +133,7 @@ internal static class DirectoryReads
             HasSecondFactor = row.Number(13) != 0,
             TenantRequiresSecondFactor = row.Number(14) != 0,
             DirectoryKey = directoryKey,
-            DisplayName = row.IsNull(17) ? null : row.Text(17),
+            DisplayName = row.IsNull(17) ? null : PersonName.Clean(row.Text(17)),
             MustChangePassword = directoryKey is null && row.Number(18) != 0,
             HasNoLogin = directoryKey is not null && row.Number(16) != 0,
             ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -82,7 +83,7 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 new AccountId(row.Number(0)), $"{row.Text(1)}@{row.Text(2)}", row.Text(3), row.Number(4) != 0,
                 row.Number(5))
             {
-                Name = row.IsNull(6) ? null : row.Text(6),
+                Name = row.IsNull(6) ? null : PersonName.Clean(row.Text(6)),
                 LastLogin = row.IsNull(7) ? null : row.Time(7),
                 InvitationExpires = row.IsNull(8) ? null : row.Time(8),
                 HasSecondFactor = row.Number(9) != 0,

@@ -100,6 +100,10 @@ internal static class RoleTable
         new("DELETE users/{address}", Who.ChangeTenant, "user.remove"),
         new("GET users/{address}/reply", Who.ReadMailbox),
         new("PUT users/{address}/reply", Who.ChangeMailbox, "reply.set", """{"text":"Away."}"""),
+        new("PATCH users/{address}/reply", Who.ChangeMailbox, "reply.off", """{"enabled":false}""")
+        {
+            Before = ["""PUT users/{address}/reply {"text":"Away."}"""],
+        },
         new("DELETE users/{address}/reply", Who.ChangeMailbox, "reply.remove")
         {
             Before = ["""PUT users/{address}/reply {"text":"Away."}"""],
@@ -196,6 +200,7 @@ internal static class RoleTable
     [
         .. s_directory,
         .. s_users,
+        .. OnboardingRoles.Rows,
         .. SieveRoles.Rows,
         .. s_host,
         .. PolicyRoles.Rows,

@@ -39,6 +39,25 @@ public sealed class DavInvitationTests(DavNode node)
     }
 
     [Fact]
+    public async Task A_full_name_is_text_in_the_principal_and_in_an_invitation()
+    {
+        const string name = "A; \"<b>\"";
+        using var ann = await node.NewUserAsync();
+        using var bob = await node.NewUserAsync();
+        await node.AdminAsync("PUT", $"users/{ann.Address}/name", new { name });
+
+        await ann.PutAsync($"{ann.Calendar}m.ics", Meeting(ann, bob, "Plan"));
+
+        await WaitForAsync(bob, $"{bob.Calendar}m.ics", "CN=\"A; ^'<b>^'\"");
+        Assert.Equal(name, (await bob.FindAsync(ann.Principal, "<displayname/>"))["displayname"]);
+        var found = await bob.ReportAsync(
+            "/dav/principals/", "principal-property-search",
+            "<property-search><prop><displayname/></prop><match>a;</match></property-search>"
+            + "<prop><displayname/></prop>", "0");
+        Assert.Equal(name, found["displayname"]);
+    }
+
+    [Fact]
     public async Task A_meeting_moves_by_put_and_delete_without_mail_and_gets_updates_meanwhile()
     {
         using var ann = await node.NewUserAsync();

@@ -29,6 +29,18 @@ public sealed class SyncPlanTests
     }
 
     [Fact]
+    public void A_full_name_is_set_only_if_the_entry_has_another_one()
+    {
+        foreach (var (key, name) in new[] { ("ann", "New"), ("bob", "Old"), ("cat", null) })
+        {
+            _directory.Users.Add(new(key, $"cn={key}", [$"{key}@x.test"]) { DisplayName = name });
+            _users.Add(new(_users.Count + 1, new(Domain, key), key, DisplayName: "Old"));
+        }
+
+        Assert.Equal(["set-name ann New"], Steps());
+    }
+
+    [Fact]
     public void Renames_run_in_an_order_that_frees_each_address_first()
     {
         Entry("a", "bob");

@@ -214,6 +214,30 @@ public abstract class SieveScriptSuite(ManagedNode node)
         await mail.AssertHasAsync("ann", "A: 1", "B: 2");
     }
 
+    [Fact]
+    public async Task A_rule_of_version_0_6_0_takes_more_conditions_and_actions_and_follows_an_address()
+    {
+        var (mail, console) = (await FilteredMail.NewAsync(node), node.Service<ConsoleScripts>());
+        var old = Assert.Single(FilterRule.Read(
+            """# rule: {"name":"Old","conditions":[],"matchesAny":true,"action":"file","target":"A","marksRead":"""
+            + """false,"flags":false,"stops":true}""")!);
+        var rule = old with
+        {
+            Conditions = [.. "vwxyz".Select(c => new FilterCondition("subject", "is", $"{c}")), new("to", "is", "a@b")],
+            More = [new("file", "B"), new("copy", "a@b.test")],
+        };
+
+        rule = rule.Readdress(_ => $"bob@{mail.Domain}");
+        Assert.Null(await console.ChangeRulesAsync(
+            Caller.Host, new($"ann@{mail.Domain}"), "", rules => rules.Add(rule), Cancelled));
+        await mail.SendAsync("ann", "z");
+
+        await mail.AssertHasAsync("ann", "A: z", "B: z");
+        await mail.AssertHasAsync("bob", "INBOX: z");
+        Assert.Equal($"bob@{mail.Domain}", rule.Conditions[^1].Value);
+        Assert.NotNull((rule with { More = [new("reject", "No")] }).Check());
+    }
+
     private string Write(string name, string text, Encoding? encoding = null)
     {
         var path = Path.Combine(Directory.CreateDirectory(node.NewPath()).FullName, name);

@@ -55,6 +55,22 @@ public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_full_name_is_in_the_users_own_profile_but_is_not_public()
+    {
+        const string user = "named@example.org", name = "Zoe <&> Lee";
+        await CommandRun.ToAsync(fixture.Running, "user", "add", user, "--name", name);
+        var settings = await CommandRun.ToAsync(fixture.Running, "user", "client-settings", user, "--json");
+
+        var own = await SendAsync((string)JsonNode.Parse(settings.Output)!["appleProfilePath"]!);
+
+        Assert.Contains(name, own.Xml.Descendants("string").Select(static one => one.Value));
+        Assert.DoesNotContain(
+            "Zoe", (await SendAsync($"{Profile}?emailaddress={user}")).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "Zoe", (await SendAsync(Autodiscover, body: Request(user))).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Autodiscover_answers_in_the_outlook_schema_and_its_pointer_ignores_the_host()
     {
         XNamespace outlook = $"{Schemas}/outlook/responseschema/2006a";

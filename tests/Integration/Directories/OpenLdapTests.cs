@@ -51,6 +51,7 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
             StringComparison.Ordinal);
         Assert.Equal(["Ann@first.test", "bob@first.test"], node.Targets("all@first.test"));
         Assert.Equal("250", node.Rcpt("a.lee@first.test"));
+        Assert.Equal("bob", User("bob@first.test").GetProperty("name").GetString());
         Assert.Equal("OK", node.Login("ann@first.test", "ann-secret"));
         Assert.Equal(Refused, node.Login("ann@first.test", "bob-secret"));
         Assert.Equal(Refused, node.Login(Node.User(1), "spy-secret"));
@@ -88,6 +89,9 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
             replace: mail
             mail: lee@life.test
             -
+            add: displayName
+            displayName: Ann Lee
+            -
             add: mailLocalAddress
             mailLocalAddress: ann@life.test
 
@@ -106,6 +110,7 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
         Assert.Equal(Refused, node.Login("bob@life.test", "bob-secret"));
         node.Sync("life");
         Assert.Equal(number, User("lee@life.test").GetProperty("number").GetInt64());
+        Assert.Equal("Ann Lee", User("lee@life.test").GetProperty("name").GetString());
         Assert.Equal(["lee@life.test"], node.Targets("ann@life.test"));
         Assert.Equal(["lee@life.test"], node.Targets("info@life.test"));
         Assert.True(User("bob@life.test").GetProperty("suspended").GetBoolean());

@@ -177,7 +177,7 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         ConsoleMail.Deliver(Node, tenant.User);
         Until.True(() => Maildrop.Count(Node.Pop3, tenant.Colleague, ConsoleTenant.Password) == 2, "it is forwarded");
         await OpenAsync("Out of office");
-        await user.SubmitAsync("save", ("text", "Back on Monday."), ("last", "2099-01-04"));
+        await user.SubmitAsync("save", ("text", "Back on Monday."), ("last", "2099-01-04"), ("zone", "UTC"));
         Assert.Equal(
             new DateTimeOffset(2099, 1, 5, 0, 0, 0, TimeSpan.Zero),
             (await tenant.Site.ApiAsync($"users/{tenant.User}/reply")).GetProperty("until").GetDateTimeOffset());

@@ -35,6 +35,7 @@ internal static partial class PageTable
     public static IReadOnlyList<PageRow> All =>
     [
         .. LoginPages,
+        .. OnboardingPages,
         .. DkimPages,
         .. PolicyPages,
         .. SendingPages,
