@@ -107,7 +107,7 @@ internal sealed class AdministratorOperations(
     internal static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
         ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot manage administrators."));
 
-    private static Refusal? Check(string password) =>
+    internal static Refusal? Check(string password) =>
         password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _) ? null : Refusal.Invalid(
             "The password",
             $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");

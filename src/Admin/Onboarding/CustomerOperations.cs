@@ -73,6 +73,6 @@ internal sealed class CustomerOperations(
         _ when Grant.CheckName(customer.Administrator) is { } invalid =>
             Refusal.Invalid("The administrator", invalid.Detail),
         _ => AdministratorOperations.RequireLasting(caller)
-            ?? (customer.Password is null ? invitations.RequireConsole() : null),
+            ?? (customer.Password is { } typed ? AdministratorOperations.Check(typed) : invitations.RequireConsole()),
     };
 }

@@ -57,7 +57,11 @@ internal sealed class Invitations(
         }
 
         var caller = login.Caller with { Source = source };
-        //RULE
+        if (Administrators.AdministratorOperations.Check(password) is { } weak)
+        {
+            return weak;
+        }
+
         var keys = PasswordHasher.HashFor(person.User, password, options.Iterations);
         using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
         return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
