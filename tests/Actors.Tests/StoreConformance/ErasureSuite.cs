@@ -1,6 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
 using Xunit;
 using static System.FormattableString;
 
@@ -10,26 +12,36 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 public abstract class ErasureSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     [Fact]
-    public async Task Every_table_that_names_a_mailbox_or_a_domain_is_in_the_list_of_owned_tables()
+    public async Task Every_table_and_column_is_declared_by_a_feature()
     {
-        var schema = await Engine.QueryAsync(Engine.ColumnsQuery);
-        string[] owners =
-        [
-            .. OwnedTables.OfMailbox.Select(table => $"{table.Name}.{table.Owner}"),
-            .. OwnedTables.OfDomain.Select(table => $"{table.Name}.domain"),
-        ];
-        string[] keys =
-        [
-            .. OwnedTables.OfMailbox.Select(table => $"{table.Name}.{table.Key}"),
-            .. OwnedTables.OfDomain.Select(table => $"{table.Name}.{table.Key}"),
-        ];
+        // The partitions of PostgreSQL and the shadow tables of SQLite's FTS5 belong to their main tables.
+        var schema = (await Engine.QueryAsync(Engine.ColumnsQuery)).Select(column => column.Split('.'))
+            .Where(column => !char.IsAsciiDigit(column[0][^1])
+                && !column[0].StartsWith("text_index_", StringComparison.Ordinal)
+                && !column[0].StartsWith("sqlite_", StringComparison.Ordinal))
+            .ToLookup(column => column[0], column => column[1]);
+        var declared = Features.Tables.ToLookup(table => table.Name);
 
-        Assert.Empty(owners.Concat(keys).Except(schema));
-        Assert.Empty(OwnedTables.Independent.Except(schema.Select(column => column.Split('.')[0])));
-        Assert.DoesNotContain(
-            schema.Except(owners),
-            column => column.Split('.') is [var table, "mailbox" or "account" or "domain"]
-                && !OwnedTables.Independent.Contains(table));
+        Assert.Empty(
+            schema.Select(table => table.Key).Except(Features.OfHost).Except(declared.Select(table => table.Key)));
+        Assert.All(declared, parts =>
+        {
+            string[] columns =
+            [
+                .. parts.SelectMany(part => part.Columns.Select(column => column.Name)
+                    .Append(part.OwnerColumn).Append(part.Key ?? part.OwnerColumn)),
+            ];
+            Assert.Empty(columns.Except(schema[parts.Key]));
+            if (parts.Any(part => part.Transfer is not (Transfer.LeftOut or Transfer.None)))
+            {
+                Assert.Empty(schema[parts.Key].Except(columns));
+            }
+        });
+        Assert.All(
+            SecretColumns.All,
+            secret => Assert.All(
+                declared[secret.Table].SelectMany(part => part.Columns).Where(column => column.Name == secret.Column),
+                column => Assert.Same(secret, column.Encryption)));
     }
 
     [Fact]

@@ -1,0 +1,82 @@
+using MailCluster.Storage.Secrets;
+using static MailCluster.Storage.Declarations.DeclaredColumn;
+using static MailCluster.Storage.Declarations.DeclaredTable;
+
+namespace MailCluster.Storage.Declarations;
+
+/// <summary>Declares credentials, administrators and logins.</summary>
+internal static class AccessFeatures
+{
+    public static readonly Feature[] All =
+    [
+        new(
+            "passwords and app passwords",
+            OwnRow(
+                OwnerKind.User, Authority.Tenant,
+                [
+                    .. ScramKeys().Select(static column => column.OrNull()),
+                    Text("foreign_hash", 4096).Secret().OrNull(), Text("app_passwords", 1 << 20).Secret().OrNull(),
+                    Number("credential_version", 0, 1 << 30).Or(1) with { IsCounter = true },
+                ]) with { IsIndivisible = true }),
+        new(
+            "administrators",
+            OfTenant("administrator").Copied(
+                Authority.Trusted,
+                [
+                    Generated("id", AdministratorStore.NewId), Text("folded").Key(), Text("name"), TenantRole(),
+                    .. ScramKeys(), Time("created"),
+                ]) with { RowsMax = AdministratorStore.PerTenantMax }),
+        new(
+            "API tokens",
+            OfTenant("api_token").Copied(
+                Authority.Trusted, Text("folded").Key(), Text("name"), Bytes("digest", 32, 32).Secret(), TenantRole(),
+                Flag("can_write"), Time("created"), Text("created_by"), Time("expires").OrNull(),
+                Time("last_used").OrNull()) with { RowsMax = TokenStore.PerTenantMax }),
+        new(
+            "second factors",
+            OfUser("second_factor", "id", owner: "owner").Copied(Authority.Tenant, SecondFactor()) with
+            {
+                IsIndivisible = true,
+                AfterCopy = "UPDATE account SET has_second_factor = 1, credential_version = credential_version + 1 "
+                    + "WHERE id = $1 AND EXISTS (SELECT 1 FROM second_factor WHERE owner = $1 AND kind <> 3)",
+            },
+            OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("has_second_factor", "it follows the factors")),
+            new DeclaredTable("second_factor", OwnerKind.Tenant, "owner", null).Copied(
+                Authority.Trusted,
+                [
+                    Link(
+                        "owner", "(SELECT a.folded FROM administrator a WHERE a.id = -second_factor.owner)",
+                        "SELECT -id FROM administrator WHERE tenant = $1 AND folded = $2"),
+                    .. SecondFactor(),
+                ]) with
+            {
+                Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
+                RowsMax = 50 * AdministratorStore.PerTenantMax,
+            }),
+        new(
+            "second factor requirement",
+            OwnRow(OwnerKind.Tenant, Authority.Host, Number("requires_second_factor", 0, 2).Or(0))),
+        new(
+            "logins",
+            OfUser("recent_login", "protocol", owner: "account").LeftOut("they record the use of this server"),
+            OfUser("web_session", null, owner: "login").Transient("users log in again")),
+    ];
+
+    /// <summary>The help desk or a tenant administrator, but never an administrator of the host.</summary>
+    private static DeclaredColumn TenantRole() => Number("role", 2, 3);
+
+    private static DeclaredColumn[] ScramKeys() =>
+    [
+        Bytes("salt", 1, 1024).Secret(), Number("iterations", 1).Secret(), Bytes("stored_key", 32, 32).Secret(),
+        Bytes("server_key", 32, 32).Secret(),
+    ];
+
+    /// <summary>The id of a recovery code is its hash.</summary>
+    private static DeclaredColumn[] SecondFactor() =>
+    [
+        Text("id", 4096).Key().Secret(), Number("kind", 1, 3), Text("name"),
+        Encrypted(SecretColumns.TotpSecret).OrNull(), Bytes("public_key").Secret().OrNull(), Number("flags"),
+        Number("counter", 0, long.MaxValue), Time("created"), Time("last_used").OrNull(),
+        .. NotCopied("attempts", "it counts recent failures"),
+    ];
+}

@@ -1,0 +1,87 @@
+using MailCluster.Storage.Secrets;
+using static MailCluster.Storage.Declarations.DeclaredColumn;
+using static MailCluster.Storage.Declarations.DeclaredTable;
+
+namespace MailCluster.Storage.Declarations;
+
+/// <summary>Declares mail, calendars and contacts, and the records of what happened to them.</summary>
+internal static class ContentFeatures
+{
+    private const string Mail = "mail/";
+    private const string Collections = "collections/";
+    private const string Rebuilt = "the index is built again from the messages";
+    private const string SyncState = "clients synchronize again";
+
+    /// <summary>A segment is deleted after its parts, so that none is left behind.</summary>
+    public static readonly Feature TextIndex = new(
+        "full-text index",
+        OfUser("indexed_text", "body").Transient(Rebuilt),
+        OfUser("text_part", "id").Transient(Rebuilt),
+        OfUser("text_segment", "id").Transient(Rebuilt));
+
+    public static readonly Feature Folders = new(
+        "folders",
+        OfUser("unfinished_copy", "mailbox").Transient("it describes a running command"),
+        OfUser("folder", "id").InFiles(
+            Mail,
+            "id name uidvalidity uid_next highest_modseq last_number subscribed octets oldest special_use recent_from "
+            + "messages unseen deleted recent wire_octets"),
+        OfUser("removed_folder", "id").Transient("it only names the folders of removed mail"),
+        OfUser("mailbox", "id", owner: "id").Transient("it holds counters"));
+
+    public static readonly Feature[] All =
+    [
+        new(
+            "mail",
+            OfUser("message", "number").InFiles(
+                Mail,
+                "number folder uid modseq body octets wire_octets traits flags internal_date foreign_unique_id "
+                + "removed keywords changed former_keywords more_keywords"),
+            OfUser("tombstone", "modseq").Transient(SyncState),
+            OfUser("import_mark", "source").Transient("each import writes its own"),
+            OfUser("foreign_unique_id", "unique_id").Transient("it is an index of the messages"),
+            OfUser("subscription", "name").InFiles(Mail, "name"),
+            OfUser("keyword", "id").InFiles(Mail, "id name"),
+            OfUser("more_keyword", "id").InFiles(Mail, "id name")),
+        TextIndex,
+        new(
+            "published calendars",
+            OfUser("published_calendar", "collection").Copied(
+                Authority.Tenant,
+
+                // The default calendar has the id 1, and no row until it is changed.
+                Link(
+                    "collection",
+                    "coalesce((SELECT c.name FROM collection c WHERE c.mailbox = $1 "
+                    + "AND c.id = published_calendar.collection), CASE WHEN collection = 1 THEN 'default' ELSE '' END)",
+                    "SELECT id FROM collection WHERE mailbox = $1 AND kind = 1 AND name = $2 "
+                    + "UNION SELECT 1 WHERE $2 = 'default'"),
+                Flag("is_busy_only").Key(), Bytes("digest", 32, 32).Secret(), Encrypted(SecretColumns.CalendarUrl),
+                Time("created")) with { NotRestoredBecause = "the URL may have been revoked since the backup" }),
+        new(
+            "calendars and contacts",
+            OfUser("collection_item", "collection").InFiles(
+                Collections,
+                "collection name version uid component is_long starts ends schedule_tag modified octets properties "
+                + "data"),
+            OfUser("collection_tombstone", "collection").Transient(SyncState),
+            OfUser("collection", "id").InFiles(
+                Collections, "id kind name version floor items octets tombstones properties")),
+        new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it")),
+
+        // An entry is deleted with its spool row when it expires. Erasing its user makes it expire.
+        new("quarantined mail", OfUser("quarantine", null).LeftOut("release what is wanted before the export")),
+        new(
+            "removed users and mail",
+            new DeclaredTable("removed_domain", OwnerKind.Domain, "id", null)
+                .LeftOut("restore what is wanted before the export")),
+
+        // Past traffic still counts in the totals of its tenant, and the logs outlive what they describe.
+        new("traffic statistics", OfUser("traffic", null).LeftOut("they count the use of this server")),
+        new("audit log", OfUser("audit", null, owner: "account").LeftOut("it records the changes on this server")),
+        new(
+            "message trace",
+            new DeclaredTable("trace_block", OwnerKind.Domain, "keys", null)
+                .LeftOut("it records the deliveries of this server")),
+    ];
+}

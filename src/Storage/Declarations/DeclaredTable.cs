@@ -1,0 +1,114 @@
+namespace MailCluster.Storage.Declarations;
+
+internal enum OwnerKind
+{
+    Tenant,
+    Domain,
+    User,
+}
+
+/// <summary>How the rows of a table get into an export, and back from an export or a backup.</summary>
+internal enum Transfer
+{
+    /// <summary>The rows are copied as the columns declare. An existing row with the same key is kept.</summary>
+    Rows,
+
+    /// <summary>The row exists already, such as that of the account. Columns that have their default are set.</summary>
+    Columns,
+
+    /// <summary>The content has a standard format, such as Maildir, and the feature's own code copies it.</summary>
+    Files,
+
+    /// <summary>The rows are not copied, and every export says so.</summary>
+    LeftOut,
+
+    /// <summary>The rows are derived or temporary, so nothing is lost without them.</summary>
+    None,
+}
+
+/// <summary>Who may import a value. Anybody who had the export may have edited it.</summary>
+internal enum Authority
+{
+    /// <summary>The tenant could also set any such value through the API.</summary>
+    Tenant,
+
+    /// <summary>The value is the host's to set, but it can only restrict the tenant.</summary>
+    Host,
+
+    /// <summary>The value grants something, so the host must state that it trusts the export.</summary>
+    Trusted,
+}
+
+/// <summary>The part of a table that a feature stores for one kind of owner.</summary>
+/// <param name="OwnerColumn">The column with the owner's id.</param>
+/// <param name="Key">
+/// The column that follows the owner in an index, or the owner column if each owner has one row. Rows are deleted with
+/// their owner, in its order. Null if other code deletes them.
+/// </param>
+internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerColumn, string? Key)
+{
+    public Transfer Transfer { get; private init; }
+
+    /// <summary>Why the rows are not copied, or the files that hold them.</summary>
+    public string? Reason { get; private init; }
+
+    public IReadOnlyList<DeclaredColumn> Columns { get; private init; } = [];
+
+    public Func<SavedRow, Authority> AuthorityOf { get; private init; } = static _ => Authority.Trusted;
+
+    /// <summary>The most rows that one owner may have.</summary>
+    public int RowsMax { get; init; } = 1000;
+
+    /// <summary>The owner column holds the domain's ASCII name instead of its id.</summary>
+    public bool IsByName { get; init; }
+
+    /// <summary>The key is a local part, so a row is not restored if a user has that name by then.</summary>
+    public bool IsAddress { get; init; }
+
+    /// <summary>Selects the rows of owner $1.</summary>
+    public string Where { get; init; } = $"{OwnerColumn} = $1";
+
+    /// <summary>The values work only together, so none is added to an owner who has different ones.</summary>
+    public bool IsIndivisible { get; init; }
+
+    /// <summary>A statement that updates derived data after rows were added for owner $1.</summary>
+    public string? AfterCopy { get; init; }
+
+    /// <summary>If set, a restore leaves the rows out for this reason, although an export has them.</summary>
+    public string? NotRestoredBecause { get; init; }
+
+    public static DeclaredTable OfUser(string name, string? key, string owner = "mailbox") =>
+        new(name, OwnerKind.User, owner, key);
+
+    public static DeclaredTable OfDomain(string name, string? key) => new(name, OwnerKind.Domain, "domain", key);
+
+    public static DeclaredTable OfTenant(string name) => new(name, OwnerKind.Tenant, "tenant", "tenant");
+
+    /// <summary>Declares columns of the owner's own row in "account", "domain" or "tenant".</summary>
+    public static DeclaredTable OwnRow(OwnerKind owner, Authority authority, params DeclaredColumn[] columns) =>
+        new DeclaredTable(
+            owner switch { OwnerKind.User => "account", OwnerKind.Domain => "domain", _ => "tenant" }, owner, "id",
+            null).Fills(authority, columns);
+
+    /// <param name="columns">All columns except the owner's.</param>
+    public DeclaredTable Copied(Authority authority, params DeclaredColumn[] columns) =>
+        Copied(_ => authority, columns);
+
+    public DeclaredTable Copied(Func<SavedRow, Authority> authority, params DeclaredColumn[] columns) =>
+        this with { Transfer = Transfer.Rows, AuthorityOf = authority, Columns = columns };
+
+    public DeclaredTable Fills(Authority authority, params DeclaredColumn[] columns) =>
+        Copied(authority, columns) with { Transfer = Transfer.Columns };
+
+    /// <param name="columns">The other columns, separated by spaces. A new one must be added to the files.</param>
+    public DeclaredTable InFiles(string files, string columns) => this with
+    {
+        Transfer = Transfer.Files,
+        Reason = files,
+        Columns = DeclaredColumn.NotCopied(columns, files),
+    };
+
+    public DeclaredTable LeftOut(string reason) => this with { Transfer = Transfer.LeftOut, Reason = reason };
+
+    public DeclaredTable Transient(string reason) => this with { Transfer = Transfer.None, Reason = reason };
+}

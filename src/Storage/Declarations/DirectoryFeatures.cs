@@ -1,0 +1,85 @@
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Secrets;
+using static MailCluster.Storage.Declarations.DeclaredColumn;
+using static MailCluster.Storage.Declarations.DeclaredTable;
+
+namespace MailCluster.Storage.Declarations;
+
+/// <summary>Declares tenants, domains, users and aliases, with their limits and keys.</summary>
+internal static class DirectoryFeatures
+{
+    private const string Users = "users.csv";
+    private const string Aliases = "aliases.csv";
+
+    public static readonly Feature[] All =
+    [
+        new(
+            "users and domains",
+            new DeclaredTable("tenant", OwnerKind.Tenant, "id", null).InFiles(Users, "name folded"),
+            new DeclaredTable("domain", OwnerKind.Domain, "id", null).InFiles(Users, "tenant name folded owned_since"),
+            OfUser("account", null, owner: "id").InFiles(
+                Users,
+                "tenant domain local_part folded suspended removed removed_from removed_forwarding restored_from")),
+        new(
+            "aliases and forwarding",
+            OfDomain("alias_target", "folded").InFiles(Aliases, "folded position target") with { IsAddress = true },
+            OfDomain("alias", "folded").InFiles(Aliases, "folded local_part") with { IsAddress = true }),
+        new(
+            "terms set by the host",
+            OwnRow(
+                OwnerKind.Tenant, Authority.Host, Flag("is_suspended").Or(0),
+                Number("total_octets", 0, MailboxLimits.StorageOctetsMax).OrNull(), Number("users_max").OrNull(),
+                Number("dmarc", 0, 2).Or(1), Flag("search_index").Or(1)),
+            OwnRow(OwnerKind.Domain, Authority.Host, Flag("was_claimed").Or(0)),
+            OwnRow(
+                OwnerKind.User, Authority.Host,
+                Flag("suspended_by_host").Or(0) with { Formerly = "CAST(suspended AS integer)" })
+                with { Where = "id = $1 AND suspended" }),
+        new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User)),
+
+        // A proof that the tenant chose could be one that the domain's real owner has published.
+        new(
+            "domain claims",
+            OfTenant("domain_claim").Copied(
+                Authority.Trusted, Text("ascii_name").Key(), Text("name"), Text("proof"), Time("created"))
+                with { RowsMax = DomainClaimStore.PerTenantMax }),
+
+        // The rows are the choices for DKIM and MTA-STS, the relay hosts and the source pools.
+        new(
+            "domain settings",
+            OfDomain("domain_setting", "name").Copied(
+                static row => row["name"] is "dkim_algorithms" or "dkim_rotation_days" or "mta_sts_mode"
+                    ? Authority.Tenant
+                    : Authority.Trusted,
+                Text("name").Key(), Text("value", 65_536), Time("due").OrNull())),
+        new(
+            "DKIM keys",
+            OfDomain("signing_key", "selector").Copied(
+                Authority.Tenant, Text("selector").Key(), Text("algorithm"), Encrypted(SecretColumns.DkimKey),
+                Time("made"), Flag("is_active"), Time("activated").OrNull()) with { IsByName = true }),
+        new(
+            "TLS certificates",
+            OfDomain("certificate", "subject").LeftOut("each server orders its own from its CA"),
+            OfDomain("certificate_key", "subject").Transient("it belongs to a certificate")),
+        new(
+            "LDAP directory",
+            OfTenant("tenant_directory").Copied(
+                Authority.Trusted,
+                [
+                    Text("settings", 1 << 20), Encrypted(SecretColumns.DirectoryPassword).OrNull(),
+                    Encrypted(SecretColumns.DirectoryClientKey).OrNull(), Time("next_sync").OrNull(),
+                    .. NotCopied("claim claimed_until last_success report problem", "the next sync sets it"),
+                ]),
+            OfDomain("alias", null).Fills(
+                Authority.Trusted, Text("folded").Key(), Flag("from_directory").Or(0), Flag("from_group").Or(0)),
+            OwnRow(
+                OwnerKind.User, Authority.Trusted, Text("directory_key", 4096).OrNull(),
+                Flag("directory_suspended").Or(0), Flag("directory_no_login").Or(0))),
+    ];
+
+    /// <summary>A limit can exceed the inherited one, and a retention time deletes mail.</summary>
+    private static DeclaredTable Limits(OwnerKind owner) => OwnRow(
+        owner, Authority.Trusted, Number("storage_octets", MailboxLimits.None, MailboxLimits.StorageOctetsMax).OrNull(),
+        Number("warning_percent", MailboxLimits.None, 100).OrNull(),
+        Number("retention_days", MailboxLimits.None, MailboxLimits.RetentionDaysMax).OrNull());
+}

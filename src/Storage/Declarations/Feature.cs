@@ -1,0 +1,8 @@
+namespace MailCluster.Storage.Declarations;
+
+/// <summary>Declares what one feature stores for a user, a domain or a tenant, and where it names an address.</summary>
+/// <param name="Name">What reports call it, such as "sender list".</param>
+internal sealed record Feature(string Name, params DeclaredTable[] Tables)
+{
+    public IReadOnlyList<AddressReference> References { get; init; } = [];
+}

@@ -1,0 +1,58 @@
+using MailCluster.Actors.Sending;
+using static MailCluster.Storage.Declarations.DeclaredColumn;
+using static MailCluster.Storage.Declarations.DeclaredTable;
+
+namespace MailCluster.Storage.Declarations;
+
+/// <summary>Declares the rules for incoming and outgoing mail.</summary>
+internal static class PolicyFeatures
+{
+    private const string Scripts = "sieve/";
+    private const string Expires = "the entries expire";
+
+    public static readonly Feature[] All =
+    [
+        new(
+            "automatic reply",
+            OfUser("auto_replied", "sender").Transient(Expires),
+            OfUser("auto_reply", "mailbox").Copied(
+                Authority.Tenant, Text("subject"), Text("text", 65_536), Number("starts", long.MinValue, long.MaxValue),
+                Number("ends", long.MinValue, long.MaxValue))),
+        new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender"))),
+        new(
+            "filters",
+            OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content"),
+            OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content"),
+            OfUser("sieve_mark", "hash").Transient(Expires)),
+        new(
+            "quarantine",
+            OfTenant("tenant_quarantine").Copied(
+                Authority.Tenant, Number("keep_for", 1, 90 * TimeSpan.MillisecondsPerDay))),
+        new(
+            "sending settings",
+            OfUser("sent_recipients", "hour", owner: "account").Transient(Expires),
+            Sending(OfUser("account_sending", "name", owner: "account")),
+            Sending(OfTenant("tenant_sending"))),
+
+        // Any other grant has an effect only while its domain belongs to the user's tenant.
+        new(
+            "send-as grants",
+            OfUser("send_as", "address", owner: "account").Copied(
+                static row => row["is_external"] == "0" ? Authority.Tenant : Authority.Trusted,
+                Text("address").Key() with { IsAddress = true }, Flag("is_external"))
+                with { RowsMax = SendingStore.GrantsPerUserMax }),
+    ];
+
+    private static DeclaredTable Senders(DeclaredTable table) =>
+        (table with { RowsMax = SenderListStore.EntriesMax }).Copied(
+            Authority.Tenant, Text("pattern").Key() with { IsAddress = true }, Flag("allows"), Time("added"));
+
+    /// <summary>A tenant sets the switches, and limits of its own that count only below those of the host.</summary>
+    private static DeclaredTable Sending(DeclaredTable table) => table.Copied(
+        static row => SendingSetting.All.Any(setting =>
+            (setting.Kind == SettingKind.Limit && row["name"] == setting.TenantsName)
+            || (setting.Kind == SettingKind.Switch && row["name"] == setting.Name))
+            ? Authority.Tenant
+            : Authority.Trusted,
+        Text("name").Key(), Text("value"));
+}
