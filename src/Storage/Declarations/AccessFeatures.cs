@@ -12,11 +12,11 @@ internal static class AccessFeatures
         new(
             "passwords and app passwords",
             OwnRow(
-                OwnerKind.User, Authority.Tenant,
+                OwnerKind.User, Authority.Trusted,
                 [
                     .. ScramKeys().Select(static column => column.OrNull()),
                     Text("foreign_hash", 4096).Secret().OrNull(), Text("app_passwords", 1 << 20).Secret().OrNull(),
-                    Number("credential_version", 0, 1 << 30).Or(1) with { IsCounter = true },
+                    Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
                 ]) with { IsIndivisible = true }),
         new(
             "administrators",
@@ -34,7 +34,7 @@ internal static class AccessFeatures
                 Time("last_used").OrNull()) with { RowsMax = TokenStore.PerTenantMax }),
         new(
             "second factors",
-            OfUser("second_factor", "id", owner: "owner").Copied(Authority.Tenant, SecondFactor()) with
+            OfUser("second_factor", "id", owner: "owner").Copied(Authority.Trusted, SecondFactor()) with
             {
                 IsIndivisible = true,
                 AfterCopy = "UPDATE account SET has_second_factor = 1, credential_version = credential_version + 1 "
@@ -59,7 +59,13 @@ internal static class AccessFeatures
         new(
             "logins",
             OfUser("recent_login", "protocol", owner: "account").LeftOut("they record the use of this server"),
+            OfUser("last_login", "at", owner: "account").LeftOut("they record the use of this server"),
             OfUser("web_session", null, owner: "login").Transient("users log in again")),
+        new("forced password change", OwnRow(OwnerKind.User, Authority.Tenant, Flag("must_change_password").Or(0))),
+        new(
+            "open invitations",
+            OfUser("invitation", "owner", owner: "owner").LeftOut("their links lead to this server"),
+            OfTenant("invitation").LeftOut("their links lead to this server")),
     ];
 
     /// <summary>The help desk or a tenant administrator, but never an administrator of the host.</summary>
@@ -67,8 +73,8 @@ internal static class AccessFeatures
 
     private static DeclaredColumn[] ScramKeys() =>
     [
-        Bytes("salt", 1, 1024).Secret(), Number("iterations", 1).Secret(), Bytes("stored_key", 32, 32).Secret(),
-        Bytes("server_key", 32, 32).Secret(),
+        Bytes("salt", 1, 1024).Secret(), Number("iterations", 1, 10_000_000).Secret(),
+        Bytes("stored_key", 32, 32).Secret(), Bytes("server_key", 32, 96).Secret(),
     ];
 
     /// <summary>The id of a recovery code is its hash.</summary>

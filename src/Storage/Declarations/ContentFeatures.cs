@@ -47,7 +47,7 @@ internal static class ContentFeatures
         new(
             "published calendars",
             OfUser("published_calendar", "collection").Copied(
-                Authority.Tenant,
+                Authority.Trusted,
 
                 // The default calendar has the id 1, and no row until it is changed.
                 Link(

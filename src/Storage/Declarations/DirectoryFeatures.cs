@@ -35,6 +35,10 @@ internal static class DirectoryFeatures
                 OwnerKind.User, Authority.Host,
                 Flag("suspended_by_host").Or(0) with { Formerly = "CAST(suspended AS integer)" })
                 with { Where = "id = $1 AND suspended" }),
+        new(
+            "name",
+            OwnRow(OwnerKind.User, Authority.Tenant, Text("display_name").OrNull(), Text("folded_name").OrNull())
+                with { IsIndivisible = true }),
         new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User)),
 
         // A proof that the tenant chose could be one that the domain's real owner has published.
@@ -55,8 +59,10 @@ internal static class DirectoryFeatures
         new(
             "DKIM keys",
             OfDomain("signing_key", "selector").Copied(
-                Authority.Tenant, Text("selector").Key(), Text("algorithm"), Encrypted(SecretColumns.DkimKey),
-                Time("made"), Flag("is_active"), Time("activated").OrNull()) with { IsByName = true }),
+                Authority.Trusted, Text("selector").Key(), Text("algorithm"), Encrypted(SecretColumns.DkimKey),
+                Time("made"), Flag("is_active"), Time("activated").OrNull())
+                with { IsByName = true, RowsMax = SigningKeyStore.KeysPerDomain }),
+        new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
             "TLS certificates",
             OfDomain("certificate", "subject").LeftOut("each server orders its own from its CA"),

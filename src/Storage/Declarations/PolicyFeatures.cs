@@ -16,14 +16,15 @@ internal static class PolicyFeatures
             "automatic reply",
             OfUser("auto_replied", "sender").Transient(Expires),
             OfUser("auto_reply", "mailbox").Copied(
-                Authority.Tenant, Text("subject"), Text("text", 65_536), Number("starts", long.MinValue, long.MaxValue),
-                Number("ends", long.MinValue, long.MaxValue))),
+                Authority.Tenant, Text("subject"), Text("text", 65_536), Time("starts"), Time("ends"),
+                Time("paused_ends").OrNull(), Text("time_zone").OrNull())),
         new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender"))),
         new(
             "filters",
             OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content"),
             OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content"),
             OfUser("sieve_mark", "hash").Transient(Expires)),
+        new("subjects in the trace", OfTenant("tenant_trace").Copied(Authority.Tenant)),
         new(
             "quarantine",
             OfTenant("tenant_quarantine").Copied(

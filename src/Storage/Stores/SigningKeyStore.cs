@@ -9,7 +9,7 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Stores DKIM keys. A change counts as a directory change, so all nodes drop their caches.</summary>
 internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets) : ISigningKeyStore
 {
-    private const int KeysPerDomain = 16;
+    public const int KeysPerDomain = 16;
 
     private const string List =
         "SELECT domain, selector, algorithm, private_key, made, is_active FROM signing_key WHERE domain = $1 "
