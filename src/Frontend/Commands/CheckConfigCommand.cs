@@ -12,13 +12,14 @@ internal static class CheckConfigCommand
     {
         var config = new Option<string?>("--config")
         {
-            Description = "The file to check. Without it, the defaults and the environment are checked.",
+            Description = $"The file to check. Default: {AdminTarget.ConfigVariable}. Without either, the defaults "
+                + "and the environment are checked.",
         };
         var command = new Command("check-config", "Checks a configuration without starting anything") { config };
         command.SetExamples("check-config --config /etc/mailcluster/mailcluster.json");
         command.SetAction(arguments =>
         {
-            var file = arguments.GetValue(config);
+            var file = arguments.GetValue(config) ?? AdminTarget.ConfigurationOf(null);
             var loaded = ConfigurationLoader.Load(file);
             terminal.Line(file is null ? "Defaults and environment: valid." : $"{file}: valid.");
             foreach (var (key, name, endpoints) in loaded.Options.Listeners)

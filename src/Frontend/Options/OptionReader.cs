@@ -188,7 +188,9 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         {
             if (!_known.Contains(key, StringComparer.OrdinalIgnoreCase))
             {
-                reading.Faults.Add(new(child.Path, null, $"unknown key; known here: {string.Join(", ", _known)}"));
+                var hint = KeySuggestion.For(key, _known) is { } meant ? $" (did you mean {meant}?)" : "";
+                reading.Faults.Add(new(
+                    child.Path, null, $"unknown key{hint}; known here: {string.Join(", ", _known)}"));
             }
         }
     }

@@ -50,6 +50,26 @@ public sealed class MilterClient(MilterAddress address, TimeSpan timeout, TimePr
         }
     }
 
+    /// <summary>Connects and negotiates, without a message. Returns null if that works, and else the cause.</summary>
+    internal async Task<string?> ProbeAsync(CancellationToken cancellationToken)
+    {
+        using var clock = new MilterTime(time, timeout, cancellationToken);
+        try
+        {
+            clock.Step();
+            using var channel = new MilterChannel(await address.ConnectAsync(clock.Token).ConfigureAwait(false));
+            _ = await NegotiateAsync(channel, clock).ConfigureAwait(false);
+            channel.Write(MilterCommand.Quit, []);
+            _ = await TrySendAsync(channel, clock).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e) when (e is SocketException or MilterFaultException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return e is OperationCanceledException ? "it timed out" : e.Message;
+        }
+    }
+
     public void Dispose()
     {
         lock (_gate)

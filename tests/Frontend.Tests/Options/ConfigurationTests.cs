@@ -52,7 +52,9 @@ public sealed class ConfigurationTests
 
     [Theory]
     [InlineData("""{"Smpt":{}}""", "MailCluster:Smpt", "known here: Node, Store, Tls, Smtp")]
-    [InlineData("""{"Smtp":{"Bindings":[{"MaxHops":3}]}}""", "MailCluster:Smtp:Bindings:0:MaxHops", "unknown key")]
+    [InlineData("""{"Smtp":{"Bindings":[{"MaxHops":3}]}}""", "MailCluster:Smtp:Bindings:0:MaxHops", "unknown key; ")]
+    [InlineData("""{"Outbound":{"Enabeld":true}}""", "MailCluster:Outbound:Enabeld", "did you mean Enabled?")]
+    [InlineData("""{"Node":{"drain_timeout":1}}""", "MailCluster:Node:drain_timeout", "did you mean DrainTimeout?")]
     [InlineData("""{"Smtp":{"Bindings":[{"MaxHopCount":501}]}}""", "MailCluster:Smtp:Bindings:0:MaxHopCount", "1 to 500")]
     [InlineData("""{"Smtp":{"Bindings":[{"MaxHopCount":0}]}}""", "MailCluster:Smtp:Bindings:0:MaxHopCount", "1 to 500")]
     [InlineData("""{"Smtp":{"Bindings":[{"MaxHopCount":null}]}}""", "MailCluster:Smtp:Bindings:0:MaxHopCount", "1 to 500")]

@@ -69,6 +69,32 @@ public sealed class DoctorTests : IAsyncLifetime
         _host.Dispose();
     }
 
+    [Theory]
+    [InlineData("Defer", "error", "defers all mail")]
+    [InlineData("Accept", "warning", "accepts mail unchecked")]
+    public async Task A_stopped_milter_is_reported_with_its_effect_on_mail(string fallback, string status, string text)
+    {
+        Set("Smtp:Bindings:0:Milters:0:Address", FreeEndpoint());
+        Set("Smtp:Bindings:0:Milters:0:WhenUnavailable", fallback);
+
+        (await DoctorAsync()).AssertProblem("milters", status, text);
+    }
+
+    [Theory]
+    [InlineData("\0\0\0\rO\0\0\0\u0006\0\0\0\0\0\0\0\0", "ok")]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "error")]
+    public async Task A_listening_milter_must_answer_in_the_milter_protocol(string answer, string status)
+    {
+        using var milter = Listen();
+        Set("Smtp:Bindings:0:Milters:0:Address", milter.LocalEndpoint);
+
+        var run = DoctorAsync();
+        using var connection = await milter.AcceptSocketAsync(Cancelled);
+        await connection.SendAsync(System.Text.Encoding.ASCII.GetBytes(answer), Cancelled);
+
+        Assert.Equal(status, Assert.Single((await run).Findings, one => one.Check == "milters").Status);
+    }
+
     [Fact]
     public async Task A_trial_restore_is_a_warning()
     {

@@ -8,7 +8,7 @@ namespace MailCluster.Frontend.Commands.Doctor;
 
 /// <summary>
 /// Checks a host without changing it, whether or not its node is running. It contacts only the configured resolvers,
-/// database and object store, the node's own HTTP endpoint, and the host given with --probe.
+/// database, object store and milters, the node's own HTTP endpoint, and the host given with --probe.
 /// </summary>
 internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
 {
@@ -44,9 +44,9 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         var doctor = new DoctorCommand(terminal, time);
         var command = new Command(
             "doctor",
-            "Checks the configuration, database, object store, disk, ports, certificates and DNS records, and says how "
-                + "to fix each problem. Exits with 0 if there is no error, 1 if there is, and 78 if the configuration "
-                + "is invalid")
+            "Checks the configuration, database, object store, disk, ports, milters, certificates and DNS records, and "
+                + "says how to fix each problem. Exits with 0 if there is no error, 1 if there is, and 78 if the "
+                + "configuration is invalid")
         {
             doctor._config, doctor._data, doctor._domains, doctor._probe, doctor._json,
         };
@@ -99,6 +99,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(TrialCheck.Name, await TrialCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(DiskCheck.Name, await DiskCheck.RunAsync(context, database.Store?.ReusableBytes ?? 0));
         report.Add(PortCheck.Name, await PortCheck.RunAsync(context, cancellationToken));
+        report.Add(MilterCheck.Name, await MilterCheck.RunAsync(context, cancellationToken));
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));
         report.Add(
             CertificateCheck.Name, await AcmeCheck.RunAsync(context, database.Store, domains, cancellationToken));
