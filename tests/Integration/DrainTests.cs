@@ -66,6 +66,25 @@ public sealed class DrainTests
         Assert.Single(again.Mailbox(1)); // no UPDATE, nothing deleted
     }
 
+    [Fact]
+    public void A_single_node_closes_an_idle_POP3_session_but_waits_for_one_that_has_deleted_mail()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = new(workplace) { SeedUsers = 2 };
+        settings.Root["Node"]!["DrainTimeout"] = "00:10:00";
+        using Node node = Node.Start(settings);
+        node.Deliver(1, "Subject: fetched\r\n\r\nbody\r\n");
+        using Dialogue marked = Dialogue.Pop3(node.Pop3, Node.User(1), Node.Password(1));
+        marked.Ask("DELE 1", "+OK");
+        using Dialogue idle = Dialogue.Pop3(node.Pop3, Node.User(2), Node.Password(2));
+
+        node.Terminate();
+
+        idle.Expect("-ERR [SYS/TEMP]");
+        marked.Ask("QUIT", "+OK");
+        Assert.Equal(0, node.WaitForExit());
+    }
+
     private static bool LetsIn(Node node)
     {
         try

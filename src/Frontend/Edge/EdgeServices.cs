@@ -67,6 +67,8 @@ internal sealed class EdgeServices(
 
     public IncomingPolicy Policy => policy;
 
+    public bool IsSingleNode => cluster is null;
+
     public NodeStatus Status => status;
 
     public ISieveScripts SieveScripts => sieveScripts;

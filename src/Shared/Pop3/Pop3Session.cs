@@ -77,6 +77,9 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
 
     internal Pop3Maildrop Maildrop => _maildrop ?? throw new InvalidOperationException("No maildrop is open.");
 
+    /// <summary>Whether closing the connection would break off a command or undo a DELE.</summary>
+    internal bool HasUnfinishedWork => _maildrop is { } open && (open.MarkedCount > 0 || Expects == Pop3Expects.Answer);
+
     internal bool IsDraining { get; private set; }
 
     /// <summary>

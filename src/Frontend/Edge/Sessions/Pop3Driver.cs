@@ -33,8 +33,11 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public int LineOctetsMax => session.LineOctetsMax;
 
-    /// <summary>A drain lets a logged-in session run until its QUIT (invariant I7).</summary>
-    public bool IsBusy => session.IsAuthenticated;
+    /// <summary>
+    /// In a cluster, a drain lets a logged-in session run until its QUIT (invariant I7). A single node does not wait
+    /// for an idle one, because nobody accepts mail meanwhile.
+    /// </summary>
+    public bool IsBusy => services.IsSingleNode ? session.HasUnfinishedWork : session.IsAuthenticated;
 
     public long Commands { get; private set; }
 
