@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -7,7 +8,7 @@ namespace MailCluster.Import;
 /// Finds the folders of a Maildir. They are either named like ".Sent.2024" next to "cur" (Maildir++), or nested like
 /// "Sent/2024" (Dovecot's "fs" layout). Names on disk are in modified UTF-7, or in UTF-8 if Dovecot was configured so.
 /// </summary>
-internal static class MaildirFolders
+internal static partial class MaildirFolders
 {
     /// <summary>The maximum directory depth that is searched. It also stops loops of symbolic links.</summary>
     private const int DepthMax = 32;
@@ -43,6 +44,15 @@ internal static class MaildirFolders
         .Any(static path =>
             Directory.Exists(path) && Directory.EnumerateFiles(path, "*", new EnumerationOptions()).Any());
 
+    /// <summary>
+    /// Dovecot's listescape plug-in writes ".", "/", "~" and the backslash as a backslash and two hexadecimal digits.
+    /// </summary>
+    private static string Unescape(string name) =>
+        Escaped().Replace(name, static match => $"{(char)Convert.FromHexString(match.ValueSpan[1..])[0]}");
+
+    [GeneratedRegex(@"\\(2e|2f|5c|7e)")]
+    private static partial Regex Escaped();
+
     /// <param name="below">The path relative to the root; empty for the root itself.</param>
     private static IEnumerable<(string Path, string Name)> Find(string root, string below, int level)
     {
@@ -60,7 +70,7 @@ internal static class MaildirFolders
             {
                 yield return (path, SourceFolder.NameOf(
                     (isDotted ? name.Split('.') : path.Split(Path.DirectorySeparatorChar))
-                    .Select(static part => ModifiedUtf7.Decode(part) ?? part)));
+                    .Select(Unescape).Select(static part => ModifiedUtf7.Decode(part) ?? part)));
             }
 
             foreach (var deeper in isDotted ? [] : Find(root, path, level + 1))

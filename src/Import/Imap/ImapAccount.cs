@@ -27,7 +27,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     public void Dispose() => _client?.Dispose();
 
     /// <summary>Lists the user's personal folders, with the inbox first.</summary>
-    /// <param name="leftOut">Receives the names of the virtual folders that are skipped.</param>
+    /// <param name="leftOut">Receives the names of skipped folders: virtual ones, and other people's.</param>
     /// <exception cref="SourceFault">The server is unreachable or refuses the login.</exception>
     public Task<IReadOnlyList<SourceFolder>> ListAsync(Action<string> leftOut, CancellationToken cancellationToken) =>
         AskAsync<IReadOnlyList<SourceFolder>>(
@@ -42,7 +42,11 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                     .OrderBy(folder => folder != client.Inbox)
                     .ThenBy(static folder => folder.FullName, StringComparer.Ordinal))
                 {
-                    if ((folder.Attributes & FolderAttributes.Flagged) != 0)
+                    if (folder != client.Inbox && ForeignNamespaceOf(client, folder, space) is { } foreign)
+                    {
+                        leftOut($"{foreign.Path} (public folders, or those of other users)");
+                    }
+                    else if ((folder.Attributes & FolderAttributes.Flagged) != 0)
                     {
                         leftOut($"{folder.FullName} (a virtual folder)");
                     }
@@ -84,6 +88,15 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 }
             },
             cancellationToken);
+
+    /// <summary>
+    /// A list of the personal namespace includes the namespaces that lie below its prefix (RFC 2342 §5). A shorter
+    /// prefix does not count: Cyrus gives public folders the empty one, beside the personal "INBOX.".
+    /// </summary>
+    private static FolderNamespace? ForeignNamespaceOf(ImapClient client, IMailFolder folder, FolderNamespace own) =>
+        client.SharedNamespaces.Concat(client.OtherNamespaces).FirstOrDefault(other =>
+            other.Path.Length > own.Path.Length && (folder.FullName + other.DirectorySeparator)
+                .StartsWith(other.Path + other.DirectorySeparator, StringComparison.Ordinal));
 
     /// <summary>Returns the message count, or 0 if STATUS is refused. The folder may still be readable.</summary>
     private static async Task<int> CountAsync(IMailFolder folder, CancellationToken cancellationToken)

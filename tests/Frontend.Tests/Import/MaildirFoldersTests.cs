@@ -34,6 +34,17 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
     }
 
     [Fact]
+    public async Task Names_that_Dovecot_has_escaped_are_decoded_once()
+    {
+        Write("cur/1.a:2,", @".example\2ecom.v1\2e0/cur/2.b:2,", @".a\5c2e/cur/3.c:2,", @".Tax\2024/cur/4.d:2,");
+
+        Assert.Equal(0, (await ImportAsync("escaped@folders.test")).Code);
+
+        var (_, folders) = await FoldersAsync("escaped@folders.test");
+        Assert.All((string[])["example.com/v1.0", @"a\2e", @"Tax\2024"], name => Assert.NotNull(folders.Find(name)));
+    }
+
+    [Fact]
     public async Task Folders_come_with_names_uses_UIDs_flags_and_keywords()
     {
         Write("cur/17.a:2,S", "cur/18.b:2,Fa", "new/19.c");
