@@ -48,6 +48,7 @@ else
   install -d "$manual/docs/decisions"
   install -m 0644 LICENSE "$manual/copyright"
   install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$manual"
+  install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
   install -m 0644 docs/*.md docs/*.png "$manual/docs"
   install -m 0644 docs/decisions/*.md "$manual/docs/decisions"

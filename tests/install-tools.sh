@@ -29,7 +29,7 @@ needs() {
       echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
       echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
-      echo "${dovecot[@]}" ;;
+      echo "${dovecot[@]}" fail2ban-regex:fail2ban ;;
     certificates) echo "${basics[@]}" pebble:pebble thunderbird:thunderbird ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
     imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail ;;

@@ -310,6 +310,7 @@ internal static class Composition
     private static void AddTrace(IServiceCollection services, TraceOptions options) =>
         services.AddSingleton(new MailTraceOptions { KeepFor = options.KeepFor, EventsMax = options.MaxEvents })
             .AddSingleton<TraceMetrics>().AddSingleton<TraceSearch>()
+            .AddSingleton<FailedLogins>()
             .AddSingleton(provider => new MailTrace(
                 provider.GetRequiredService<ITraceStore>(), provider.GetRequiredService<MailTraceOptions>(),
                 provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<TraceMetrics>(),

@@ -9,4 +9,8 @@ internal static partial class TraceLog
 
     [LoggerMessage(2021, LogLevel.Warning, "Skipped damaged block {Block} of the message trace.")]
     public static partial void Damaged(ILogger log, long block);
+
+    /// <summary>deploy/fail2ban/mailcluster.conf matches this text. The client's own text must stay last.</summary>
+    [LoggerMessage(2022, LogLevel.Information, "Failed login from {Client} by {Protocol} ({Reason}), user={User}")]
+    public static partial void LoginFailed(ILogger log, string client, string protocol, string reason, string user);
 }

@@ -9,7 +9,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Tracing;
 using Microsoft.AspNetCore.Connections.Features;
 
 namespace MailCluster.Dav.Http;
@@ -20,7 +19,7 @@ namespace MailCluster.Dav.Http;
 /// </summary>
 internal sealed class DavLogins(
     DavSettings settings, PasswordVerifier verifier, AccountDirectory directory, AccountOptions accounts,
-    SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, MailTrace trace, TimeProvider time)
+    SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, FailedLogins failedLogins, TimeProvider time)
 {
     private const string Basic = "Basic";
     private const string Negotiate = "Negotiate";
@@ -201,8 +200,8 @@ internal sealed class DavLogins(
         return (null, Unauthorized);
     }
 
-    private void Trace(HttpContext http, string? name, string reason) => trace.Add(new TraceEvent(
-        default, TraceKind.LoginFailed, Source: ClientOf(http).ToString(), User: name ?? "", Reason: $"dav: {reason}"));
+    private void Trace(HttpContext http, string? name, string reason) =>
+        failedLogins.Add("dav", ClientOf(http).ToString(), name ?? "", reason);
 
     private sealed record Login(
         string Header, IPAddress Client, SaslIdentity User, AccountRecord Account, long Timestamp);

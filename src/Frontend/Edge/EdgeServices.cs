@@ -45,6 +45,7 @@ internal sealed class EdgeServices(
     TimeProvider time,
     ILogger<EdgeServices> log,
     MailTrace trace,
+    FailedLogins failedLogins,
     OpenFolders folders,
     MessageCache messages,
     TextIndexer indexer,
@@ -68,6 +69,8 @@ internal sealed class EdgeServices(
     public IncomingPolicy Policy => policy;
 
     public bool IsSingleNode => cluster is null;
+
+    public FailedLogins FailedLogins => failedLogins;
 
     public NodeStatus Status => status;
 

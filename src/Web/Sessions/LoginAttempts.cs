@@ -2,7 +2,6 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
-using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
 
@@ -13,7 +12,7 @@ namespace MailCluster.Web.Sessions;
 /// typed into the console (decision 10).
 /// </summary>
 internal sealed class LoginAttempts(
-    SourceLimits limits, AdministratorStore administrators, MailTrace trace, TimeProvider time)
+    SourceLimits limits, AdministratorStore administrators, FailedLogins failedLogins, TimeProvider time)
 {
     private static readonly Refusal TooMany = new(
         RefusalKind.Busy, "Too many failed logins", "Wait a few minutes, and then try again.");
@@ -118,6 +117,6 @@ internal sealed class LoginAttempts(
     private Task<LogonVerdict[]> JudgeAsync(LogonName[] keys, SourceKey source) =>
         Task.WhenAll(keys.Select(key => limits.Logons.JudgeAsync(key, source).AsTask()));
 
-    private void Trace(Visit visit, string name, string reason) => trace.Add(new TraceEvent(
-        default, TraceKind.LoginFailed, Source: visit.Client.ToString(), User: name, Reason: $"console: {reason}"));
+    private void Trace(Visit visit, string name, string reason) =>
+        failedLogins.Add("console", visit.Client.ToString(), name, reason);
 }

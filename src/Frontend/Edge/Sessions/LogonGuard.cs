@@ -1,7 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
@@ -130,9 +129,8 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private void Forget() =>
         (_name, _user, _why, _identity, _isKnown, _isTrying) = (null, "", null, null, false, false);
 
-    private void Trace(string reason) => services.Trace.Add(new TraceEvent(
-        default, TraceKind.LoginFailed, Source: EdgeText.Of(session.Connection.Remote.Address), User: _user,
-        Reason: $"{protocol}: {reason}"));
+    private void Trace(string reason) =>
+        services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.Remote.Address), _user, reason);
 
     /// <summary>
     /// Returns the user name in a request, or null. NTLM and GSSAPI reveal it only in their last step.

@@ -1,0 +1,86 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Tracing;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Tracing;
+
+/// <summary>
+/// Records the failed logins of all protocols in the trace and the log. People type passwords into the name field, so
+/// a name is recorded only if its domain is hosted.
+/// </summary>
+internal sealed class FailedLogins(MailTrace trace, AccountDirectory directory, TimeProvider time, ILoggerFactory log)
+{
+    /// <summary>This is well above the number of failures after which fail2ban acts.</summary>
+    private const int LinesPerClientMax = 30;
+
+    private const int LinesMax = 6000;
+
+    /// <summary>Bounds the failures that wait for a slow store. Further ones are recorded without a name.</summary>
+    private const int LookupsMax = 1000;
+
+    private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
+
+    private readonly ILogger _log = log.CreateLogger("MailCluster.Logins");
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, int> _linesByClient = [];
+    private long _windowStart;
+    private int _lines;
+    private int _lookups;
+
+    /// <summary>Never waits.</summary>
+    /// <param name="client">The IP address.</param>
+    /// <param name="name">The name as the client sent it, or an empty string.</param>
+    public void Add(string protocol, string client, string name, string reason) =>
+        _ = AddAsync(protocol, client, name, reason);
+
+    private async Task AddAsync(string protocol, string client, string name, string reason)
+    {
+        var user = await IsHostedAsync(name) ? name : "";
+        trace.Add(new(default, TraceKind.LoginFailed, Source: client, User: user, Reason: $"{protocol}: {reason}"));
+        if (TryCountLine(client))
+        {
+            TraceLog.LoginFailed(_log, client, protocol, reason, user);
+        }
+    }
+
+    private async ValueTask<bool> IsHostedAsync(string name)
+    {
+        var at = name.LastIndexOf('@');
+        try
+        {
+            return Interlocked.Increment(ref _lookups) <= LookupsMax && at > 0
+                && name.Length <= TraceEvent.TextLengthMax && !name.Any(char.IsControl)
+                && await directory.IsOursAsync(name[(at + 1)..], CancellationToken.None);
+        }
+        catch (StoreUnavailableException)
+        {
+            return false;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _lookups);
+        }
+    }
+
+    private bool TryCountLine(string client)
+    {
+        lock (_gate)
+        {
+            if (_lines == 0 || time.GetElapsedTime(_windowStart) >= Window)
+            {
+                _linesByClient.Clear();
+                (_windowStart, _lines) = (time.GetTimestamp(), 0);
+            }
+
+            var ofClient = _linesByClient.GetValueOrDefault(client);
+            if (_lines == LinesMax || ofClient == LinesPerClientMax)
+            {
+                return false;
+            }
+
+            (_linesByClient[client], _lines) = (ofClient + 1, _lines + 1);
+            return true;
+        }
+    }
+}
