@@ -104,6 +104,18 @@ public sealed class GettingStartedTests : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(_workplace.Folder));
     }
 
+    [Fact]
+    public void Check_config_reads_the_file_that_the_environment_names()
+    {
+        ProcessStartInfo check = new(Programs.MailCluster, ["check-config"]);
+        check.Environment["MAILCLUSTER_CONFIG"] = _workplace.Write("typo.json", """{"MailCluster":{"Smpt":{"A":1}}}""");
+
+        ToolResult result = Tool.Try(check, null);
+
+        Assert.Equal(78, result.ExitCode);
+        Assert.Contains("did you mean Smtp?", result.Output, StringComparison.Ordinal);
+    }
+
     private InteractiveProcess InitOnTerminal()
     {
         Tool.Require("script");

@@ -44,6 +44,34 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
+    public void Public_folders_are_named_and_left_out_but_a_personal_one_with_a_similar_name_is_copied()
+    {
+        using Dovecot dovecot = new(_workplace, hasImap: true, settings: $$"""
+            namespace inbox {
+              inbox = yes
+            }
+            namespace {
+              type = public
+              prefix = Public.
+              location = maildir:{{_workplace.File("mail")}}/public
+            }
+            """);
+        foreach (string folder in new[] { "Public.News", "Publications" })
+        {
+            dovecot.Admin("mailbox create", Node.User(1), folder);
+            dovecot.SaveInto(Node.User(1), folder, $"Subject: {folder}\r\n\r\nbody\r\n");
+        }
+
+        using Node node = Start();
+
+        Assert.Contains("left out: Public (public folders", Import(node, dovecot, 0).Output, StringComparison.Ordinal);
+        Assert.Equal(
+            ["Publications"],
+            ImapMailbox.Read(node.Endpoint("imaps"), Node.User(1), Node.Password(1)).Keys
+                .Where(name => name.StartsWith("Public", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void Folders_with_wildcards_in_their_names_keep_their_names_and_messages()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);
