@@ -94,14 +94,14 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         Sqlite(settings, "UPDATE spool SET next_attempt = next_attempt + 86400000000");
         MoveInbox(settings, from: "4711", to: "1");
 
-        CheckWishes wishes = new() { AdminToken = File.ReadAllText(Token).Trim() };
-        LedgerVerdict waiting = await CheckAsync(wishes);
+        CheckWishes options = new() { AdminToken = File.ReadAllText(Token).Trim() };
+        LedgerVerdict waiting = await CheckAsync(options);
         output.WriteLine(waiting.ToString());
         Assert.True(waiting.IsGreen, waiting.ToString());
         Assert.Equal((sent, 0), (waiting.InSpool, waiting.Found));
 
         // Without access to the queue, the check counts mail as lost if nothing arrives for a while.
-        CheckWishes blind = wishes with { AdminToken = null };
+        CheckWishes blind = options with { AdminToken = null };
         LedgerVerdict lost = await SettleAsync(blind, TimeSpan.FromSeconds(0.5));
         Assert.Equal(sent, lost.Counts[FindingKind.Lost]);
         Task<LedgerVerdict> settling = SettleAsync(blind, TimeSpan.FromMinutes(2));
@@ -230,11 +230,11 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         }
         """;
 
-    private Task<LedgerVerdict> CheckAsync(CheckWishes wishes) =>
-        LedgerCheck.RunAsync(_workplace.File("run.ledger"), wishes, TestContext.Current.CancellationToken);
+    private Task<LedgerVerdict> CheckAsync(CheckWishes options) =>
+        LedgerCheck.RunAsync(_workplace.File("run.ledger"), options, TestContext.Current.CancellationToken);
 
-    private Task<LedgerVerdict> SettleAsync(CheckWishes wishes, TimeSpan settling) => LedgerCheck.SettleAsync(
-        _workplace.File("run.ledger"), wishes, settling, TestContext.Current.CancellationToken);
+    private Task<LedgerVerdict> SettleAsync(CheckWishes options, TimeSpan settling) => LedgerCheck.SettleAsync(
+        _workplace.File("run.ledger"), options, settling, TestContext.Current.CancellationToken);
 
     private static List<JsonElement> Queue(Node node) =>
         [.. JsonDocument.Parse(node.Admin("queue", "list", "--json", "--limit", "500")).RootElement.EnumerateArray()];

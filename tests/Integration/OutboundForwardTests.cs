@@ -7,7 +7,7 @@ namespace MailCluster.Integration;
 [Trait("Group", "quick")]
 public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
-    private const string Stranger = "stranger@outside.test";
+    private const string Outsider = "stranger@outside.test";
     private const string Letter = "From: stranger@outside.test\r\nSubject: for the alias\r\n\r\nbody\r\n";
 
     private OtherHosts Hosts => fixture.Hosts;
@@ -20,7 +20,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
         Receiver outside = Hosts.Add("outside.test");
         Receiver far = Hosts.Add("far.test");
         Node.Admin("alias", "add", "away@example.test", "friend@far.test");
-        Give(Node, Stranger, "away@example.test", Letter);
+        Give(Node, Outsider, "away@example.test", Letter);
 
         ReceivedMail forwarded = far.Single();
         Assert.Equal(["friend@far.test"], forwarded.Recipients);
@@ -31,7 +31,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
 
         Give(Node, "", forwarded.Sender, "Subject: a bounce\r\n\r\nno such user\r\n");
         ReceivedMail bounce = outside.Single();
-        Assert.Equal(("", Stranger), (bounce.Sender, Assert.Single(bounce.Recipients)));
+        Assert.Equal(("", Outsider), (bounce.Sender, Assert.Single(bounce.Recipients)));
         // It leaves as forwarded mail, which is never signed for its From:.
         Assert.StartsWith($"Delivered-To: {forwarded.Sender}\r\n", bounce.Text, StringComparison.OrdinalIgnoreCase);
         Assert.Contains("Subject: a bounce\r\n", bounce.Text, StringComparison.Ordinal);
@@ -87,7 +87,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
     public void A_gateway_relays_for_nobody(string recipient)
     {
         using Dialogue dialogue = Dialogue.Smtp(Node.Smtp);
-        dialogue.Ask($"MAIL FROM:<{Stranger}>", "250");
+        dialogue.Ask($"MAIL FROM:<{Outsider}>", "250");
         dialogue.Ask($"RCPT TO:<{recipient}>", "55");
         // No recipient was accepted.
         dialogue.Ask("DATA", "5");

@@ -43,7 +43,7 @@ public sealed class OverloadTests
                 greeting = newcomer.ReadReply();
                 return greeting.StartsWith("421 4.3.2", StringComparison.Ordinal);
             },
-            "a new stranger is turned away");
+            "a new gateway client is turned away");
 
         // Open sessions continue, and local users can still connect.
         Send(outsider, "sender@elsewhere.test");
@@ -66,7 +66,7 @@ public sealed class OverloadTests
                 using Dialogue newcomer = Dialogue.Connect(node.Smtp);
                 return newcomer.ReadReply().StartsWith("220", StringComparison.Ordinal);
             },
-            "a new stranger is greeted");
+            "a new gateway client is greeted");
     }
 
     private static string Metrics(Node node)

@@ -66,7 +66,7 @@ public sealed partial class Spool
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
         metrics.Observe(() => Quarantine?.Queued(store.Count) ?? store.Count, () => _waits.Count, _time);
         _notifications = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
-        var courier =
+        var sender =
             new SpoolSender(region, store, _notifications, options, _time, metrics, trace, reports, Committed, _log)
         {
             Filters = filters,
@@ -74,7 +74,7 @@ public sealed partial class Spool
             Copies = copies,
         };
         _actor = system.ActorOf(
-            SpoolActor.Props(courier, store, options, metrics, region.Owners, _time), "spool");
+            SpoolActor.Props(sender, store, options, metrics, region.Owners, _time), "spool");
     }
 
     /// <summary>The rows that the metrics do not count as queued.</summary>

@@ -20,7 +20,7 @@ public sealed class OutboundMail
 {
     private readonly IActorRef? _actor;
     private readonly OutboundTells _notifications;
-    private readonly OutboundDispatcher? _courier;
+    private readonly OutboundDispatcher? _dispatcher;
 
     /// <summary>Creates the service. If outbound delivery is enabled, it starts sending the queued mail.</summary>
     /// <param name="transport">Creates the transport. It is called only if outbound delivery is enabled.</param>
@@ -71,7 +71,7 @@ public sealed class OutboundMail
         };
         var remote = transport();
         var pools = remote as PolicyTransport;
-        _courier = new OutboundDispatcher(
+        _dispatcher = new OutboundDispatcher(
             remote, store, committer, reports, failures, senders, standings, spool.Committed, owners, options, time,
             metrics, trace, logger)
         {
@@ -79,7 +79,7 @@ public sealed class OutboundMail
             Trial = trial,
         };
         var dependencies = new DomainDependencies(
-            _courier, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
+            _dispatcher, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
             shard => owners.Find(shard).Kind == HomeKind.Here);
         _actor = system.ActorOf(OutboundActor.Props(dependencies, owners), "outbound");
         notifications.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
@@ -105,7 +105,7 @@ public sealed class OutboundMail
     internal Task LeaveAsync(ImmutableHashSet<int> shards)
     {
         _actor?.Tell(new OutboundProtocol.Leaving(shards));
-        return _courier?.HandOverAsync(shards) ?? Task.CompletedTask;
+        return _dispatcher?.HandOverAsync(shards) ?? Task.CompletedTask;
     }
 
     /// <summary>Signals that other nodes have taken over domains, so that sending to them stops.</summary>

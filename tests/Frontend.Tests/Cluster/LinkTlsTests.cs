@@ -15,12 +15,12 @@ namespace MailCluster.Frontend.Tests.Cluster;
 public sealed class LinkTlsTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
-    private readonly TestAuthority _stranger = new();
+    private readonly TestAuthority _otherCa = new();
 
     public void Dispose()
     {
         _authority.Dispose();
-        _stranger.Dispose();
+        _otherCa.Dispose();
     }
 
     [Fact]
@@ -52,11 +52,11 @@ public sealed class LinkTlsTests : IDisposable
         // This node trusts both CAs, so only its own certificate is at fault.
         var both = Path.Combine(Path.GetDirectoryName(_authority.CaFile)!, "both.pem");
         await File.WriteAllTextAsync(
-            both, File.ReadAllText(_authority.CaFile) + "\n" + File.ReadAllText(_stranger.CaFile),
+            both, File.ReadAllText(_authority.CaFile) + "\n" + File.ReadAllText(_otherCa.CaFile),
             TestContext.Current.CancellationToken);
         var files = isExpired
             ? _authority.Issue("two", validFor: TimeSpan.FromSeconds(8), caFile: both)
-            : _stranger.Issue("two", caFile: both);
+            : _otherCa.Issue("two", caFile: both);
         await using var two = await LinkHost.StartAsync(2, options: Tls(files));
         if (isExpired)
         {
@@ -84,7 +84,7 @@ public sealed class LinkTlsTests : IDisposable
     public async Task A_node_that_has_dialled_a_peer_with_a_bad_certificate_keeps_running()
     {
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
-        await using var bad = await LinkHost.StartAsync(2, options: Tls(_stranger.Issue("two")));
+        await using var bad = await LinkHost.StartAsync(2, options: Tls(_otherCa.Issue("two")));
         one.Links.Expect([bad.Row]);
         await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.dial.failures", "certificate_untrusted") > 2);
 
@@ -149,7 +149,7 @@ public sealed class LinkTlsTests : IDisposable
     [Fact]
     public void Files_that_peers_would_refuse_are_refused_at_start()
     {
-        var files = _stranger.Issue("one", caFile: _authority.CaFile);
+        var files = _otherCa.Issue("one", caFile: _authority.CaFile);
         using var services = new MeterHost();
         var refusal = Assert.Throws<CertificateException>(() => new NodeLinks(
             Tls(files), TimeProvider.System, services.Meters,
@@ -172,7 +172,7 @@ public sealed class LinkTlsTests : IDisposable
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, new LinkTable()));
         var first = credentials.Own.Issuer;
 
-        var renewed = _stranger.Issue("one");
+        var renewed = _otherCa.Issue("one");
         secret.Publish(renewed.CertificateFile, renewed.KeyFile, renewed.CaFile);
         time.Advance(LoadedFiles.CheckInterval);
 

@@ -49,10 +49,10 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task Under_load_connections_are_queued_with_users_before_gateway_clients()
     {
-        await using var strangers = Listen(isGateway: true);
+        await using var gateway = Listen(isGateway: true);
         await using var users = Listen(isGateway: false);
-        await BeLateAsync(strangers);
-        await ConnectAsync(strangers, 12);
+        await BeLateAsync(gateway);
+        await ConnectAsync(gateway, 12);
         await ConnectAsync(users, 5);
         Assert.Equal(17, _gate.Waiting);
 
@@ -60,16 +60,16 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         _turns.Dequeue().Execute();
         Assert.Equal(9, _gate.Waiting);
         Assert.Equal(5, await CountAsync(users));
-        Assert.Equal(3, await CountAsync(strangers));
+        Assert.Equal(3, await CountAsync(gateway));
 
         _time.Advance(Late);
         _turns.Dequeue().Execute();
         Assert.Equal(1, _gate.Waiting);
-        Assert.Equal(8, await CountAsync(strangers));
+        Assert.Equal(8, await CountAsync(gateway));
 
         // The queue is now empty and scheduling is on time, so the next connection is admitted at once.
         _turns.Dequeue().Execute();
-        Assert.Equal(1, await CountAsync(strangers));
+        Assert.Equal(1, await CountAsync(gateway));
         Assert.Empty(_turns);
         await ConnectAsync(users, 1, waits: false);
         Assert.Equal(1, await CountAsync(users, 1));
@@ -79,10 +79,10 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task Long_waits_shed_new_connections_starting_with_gateway_clients()
     {
-        await using var strangers = Listen(isGateway: true);
+        await using var gateway = Listen(isGateway: true);
         await using var users = Listen(isGateway: false);
-        await BeLateAsync(strangers);
-        await ConnectAsync(strangers, 1);
+        await BeLateAsync(gateway);
+        await ConnectAsync(gateway, 1);
 
         Pass(TimeSpan.FromMilliseconds(300));
         Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
@@ -101,7 +101,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         _gate.NoteTurn(TimeSpan.Zero);
         Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
         Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
-        Assert.Equal((1, 9), (await CountAsync(strangers), await CountAsync(users)));
+        Assert.Equal((1, 9), (await CountAsync(gateway), await CountAsync(users)));
     }
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class CertificateCacheTests : IDisposable
     {
         var issued = _authority.Issue("one");
         var mounted = _secret.Publish(issued.CertificateFile, issued.KeyFile);
-        using var certificates = Shelf(mounted[0], mounted[1]);
+        using var certificates = Load(mounted[0], mounted[1]);
         var first = await SerialAsync(certificates);
 
         _authority.Issue("one");
@@ -48,7 +48,7 @@ public sealed class CertificateCacheTests : IDisposable
         var issued = _authority.Issue("one");
         var written = File.GetLastWriteTimeUtc(issued.CertificateFile);
         File.SetLastWriteTimeUtc(issued.KeyFile, written);
-        using var certificates = Shelf(issued);
+        using var certificates = Load(issued);
         var first = await SerialAsync(certificates);
 
         _authority.Issue("one");
@@ -63,7 +63,7 @@ public sealed class CertificateCacheTests : IDisposable
     public async Task Files_that_cannot_be_used_leave_the_old_certificate_in_use_and_are_reported_once()
     {
         var issued = _authority.Issue("one");
-        using var certificates = Shelf(issued);
+        using var certificates = Load(issued);
         var first = await SerialAsync(certificates);
 
         // A symbolic link to itself makes even reading the file's metadata fail.
@@ -94,7 +94,7 @@ public sealed class CertificateCacheTests : IDisposable
         File.WriteAllText(files.CertificateFile, certificate.ExportCertificatePem());
         File.WriteAllText(files.KeyFile, key.ExportPkcs8PrivateKeyPem());
 
-        var refused = Assert.Throws<CertificateException>(() => Shelf(files));
+        var refused = Assert.Throws<CertificateException>(() => Load(files));
 
         Assert.Contains("neither RSA nor ECDSA", refused.Message, StringComparison.Ordinal);
     }
@@ -117,9 +117,9 @@ public sealed class CertificateCacheTests : IDisposable
         Assert.Equal("renewed", loaded.Value);
     }
 
-    private CertificateCache Shelf(LinkTlsFiles files) => Shelf(files.CertificateFile, files.KeyFile);
+    private CertificateCache Load(LinkTlsFiles files) => Load(files.CertificateFile, files.KeyFile);
 
-    private CertificateCache Shelf(string certificate, string key) =>
+    private CertificateCache Load(string certificate, string key) =>
         new([new CertificateFiles([], certificate, key)], null, "node", _time, _log);
 
     private static async Task<string> SerialAsync(CertificateCache certificates)

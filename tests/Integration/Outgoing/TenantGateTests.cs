@@ -8,7 +8,7 @@ namespace MailCluster.Integration.Outgoing;
 [Trait("Group", "operations")]
 public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<OutgoingNode>
 {
-    private const string Stranger = "someone@first.test";
+    private const string Outsider = "someone@first.test";
 
     private NodeApi Api => fixture.Api;
 
@@ -86,7 +86,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
             if allof (envelope :detail "to" "orders", envelope "to" "sales@tag.test") { fileinto :create "Orders"; }
             """);
 
-        Api.Receive("sales@tag.test", NodeApi.Letter(Stranger));
+        Api.Receive("sales@tag.test", NodeApi.Letter(Outsider));
 
         Api.AwaitTrace("sales@tag.test", "filed into \"Orders\"");
         Assert.Empty(Api.Mailbox("ann@tag.test"));
@@ -100,8 +100,8 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Node.Admin("alias", "add", "*@wild.test", "*@far-wild.test");
         using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
 
-        Assert.Equal("250", Send(outsider, Stranger, "\"Zoe Z\"@wild.test"));
-        Assert.Equal("550", Rcpt(outsider, Stranger, "\"zoe@third.test> ORCPT=rfc822;x\"@wild.test"));
+        Assert.Equal("250", Send(outsider, Outsider, "\"Zoe Z\"@wild.test"));
+        Assert.Equal("550", Rcpt(outsider, Outsider, "\"zoe@third.test> ORCPT=rfc822;x\"@wild.test"));
         Assert.Equal(["\"Zoe Z\"@far-wild.test"], far.Single().Recipients);
     }
 
@@ -117,10 +117,10 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
 
         Api.AddDomain("srs-other.test");
         Assert.Equal("550", Rcpt(outsider, "", $"{address.Split('@')[0]}@srs-other.test"));
-        Assert.Equal("550", Send(outsider, Stranger, address));
-        Assert.Equal("250", Send(outsider, "", address, from: Stranger));
+        Assert.Equal("550", Send(outsider, Outsider, address));
+        Assert.Equal("250", Send(outsider, "", address, from: Outsider));
         const string Report = "Content-Type: multipart/report; report-type=delivery-status\r\n";
-        Assert.Equal("250", Send(outsider, Stranger, address, header: Report));
+        Assert.Equal("250", Send(outsider, Outsider, address, header: Report));
         Until.True(() => back.Taken.Length == 2, "both reports are passed on");
         Assert.All(back.Taken, report => Assert.Equal("", report.Sender));
         Node.Admin("tenant", "suspend", "srs.test");
@@ -138,8 +138,8 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.ActivateScript("bob@budget.test", "require \"vacation\"; vacation \"Away\";");
         using Dialogue outsider = Dialogue.Smtp(Node.Smtp);
 
-        Send(outsider, Stranger, "ann@budget.test");
-        Send(outsider, Stranger, "list@budget.test");
+        Send(outsider, Outsider, "ann@budget.test");
+        Send(outsider, Outsider, "list@budget.test");
         Assert.All("abc", name => Send(outsider, $"{name}@back-budget.test", "bob@budget.test"));
         Api.AwaitTrace("ann@budget.test", "delayed: the forwarding limit is reached");
         Api.AwaitTrace("list@budget.test", "delayed: the forwarding limit is reached");
@@ -212,10 +212,10 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Node.Admin(
             "import", "aliases", files.Write("virtual", "dan@moving.test dan@moving.test, dan@far-moving.test\n"));
 
-        Api.Receive("dan@moving.test", NodeApi.Letter(Stranger));
+        Api.Receive("dan@moving.test", NodeApi.Letter(Outsider));
 
         ReceivedMail copy = old.Single();
-        Assert.Equal((Stranger, "dan@moving.test"), (copy.Sender, Assert.Single(copy.Recipients)));
+        Assert.Equal((Outsider, "dan@moving.test"), (copy.Sender, Assert.Single(copy.Recipients)));
         Assert.DoesNotContain("Delivered-To", copy.Text, StringComparison.Ordinal);
         Assert.StartsWith("SRS0=", far.Single().Sender, StringComparison.Ordinal);
     }

@@ -90,17 +90,17 @@ public sealed class QueueLevelTests
         for (var run = 0; run < 1000; run++)
         {
             // Users have a higher delay target, so unauthenticated clients are shed whenever users are.
-            QueueLevel strangers = default;
+            QueueLevel gateway = default;
             QueueLevel users = default;
             var now = 0L;
             for (var step = 0; step < 100; step++)
             {
                 now += random.Next(120);
                 var delay = random.Next(30, 130);
-                strangers = strangers.Next(delay, now, Limits);
+                gateway = gateway.Next(delay, now, Limits);
                 users = users.Next(delay, now, Limits with { Target = 100 });
                 Assert.True(
-                    users.StandsUntil <= now || strangers.StandsUntil > now,
+                    users.StandsUntil <= now || gateway.StandsUntil > now,
                     $"MAILCLUSTER_SEED={seed}: run {run}, step {step}");
             }
         }

@@ -13,7 +13,7 @@ internal sealed class SimulatedRegion(
 {
     private readonly ShardClaims _claims = new(dependencies, lease, owners);
     private readonly TaskCompletionSource _ended = new();
-    private readonly SortedDictionary<int, LeaseRequest> _wishes = [];
+    private readonly SortedDictionary<int, LeaseRequest> _requests = [];
 
     public NodePeer Self => lease.Self;
 
@@ -61,14 +61,14 @@ internal sealed class SimulatedRegion(
         Post(() => _ = GiveBackAsync(group, then), delay);
 
     /// <summary>Whether the node owns the group or is trying to acquire it.</summary>
-    internal bool Wants(ShardGroup group) => _wishes.ContainsKey(group.Number);
+    internal bool Wants(ShardGroup group) => _requests.ContainsKey(group.Number);
 
     /// <summary>Called when the other nodes have removed this node from the cluster.</summary>
     internal void BeEnded() => Post(End);
 
     private void End()
     {
-        foreach (var group in _wishes.Keys.ToList())
+        foreach (var group in _requests.Keys.ToList())
         {
             _ = GiveBackAsync(new ShardGroup(group), static () => { });
         }
@@ -82,12 +82,12 @@ internal sealed class SimulatedRegion(
 
     private async Task TakeAsync(ShardGroup group)
     {
-        if (_ended.Task.IsCompleted || _wishes.ContainsKey(group.Number))
+        if (_ended.Task.IsCompleted || _requests.ContainsKey(group.Number))
         {
             return;
         }
 
-        var request = _wishes[group.Number] = new LeaseRequest();
+        var request = _requests[group.Number] = new LeaseRequest();
         if (await _claims.TakeAsync(group, _ => BeginAnew(group), () => !request.IsOver)
             && _claims.Find(group) is { } tenure)
         {
@@ -97,7 +97,7 @@ internal sealed class SimulatedRegion(
 
     private async Task GiveBackAsync(ShardGroup group, Action then)
     {
-        if (_wishes.Remove(group.Number, out var request))
+        if (_requests.Remove(group.Number, out var request))
         {
             request.IsOver = true;
             if (_claims.Find(group) is { } tenure)
