@@ -28,6 +28,7 @@ using MailCluster.Admin.Provisioning;
 using MailCluster.Admin.Quarantine;
 using MailCluster.Admin.Queue;
 using MailCluster.Admin.Quotas;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Relays;
 using MailCluster.Admin.Removed;
 using MailCluster.Admin.Renames;
@@ -98,6 +99,8 @@ internal static class AdminFeatures
             () => RemovedJson.Default, RemovedCommands.AddTo),
         new([typeof(RenameOperations), typeof(RenameStore), typeof(DomainMove)], RenameEndpoints.Map,
             () => RenameJson.Default, RenameCommands.AddTo),
+        new([typeof(ReferenceOperations), typeof(Storage.References.ReferenceStore)], ReferenceEndpoints.Map,
+            () => ReferenceJson.Default, ReferenceCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),
         new([typeof(ExportOperations), typeof(ExportStore)], ExportEndpoints.Map, () => ExportJson.Default,
             ExportCommand.AddTo),

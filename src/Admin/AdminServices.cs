@@ -20,6 +20,7 @@ internal static class AdminServices
             }
         }
 
+        services.AddSingleton<Storage.References.RuleRewriter>(Sieve.ConsoleScripts.Readdress);
         services.AddSingleton(AdminToken.LoadOrMake(tokenFile));
         services.AddScoped<RequestCaller>();
         services.AddScoped(static provider => provider.GetRequiredService<RequestCaller>().Caller

@@ -19,6 +19,14 @@ internal static class OriginText
         $"{(int)route.Kind} {route.Tenant.Value} {route.User.Value} {(route.HasCopy ? 1 : 0)}")
         + (route.OtherUsers.IsEmpty ? "" : $" {string.Join(',', route.OtherUsers.Select(static user => user.Value))}");
 
+    /// <summary>Replaces the tenant of a valid origin or route, and keeps what a later version has appended.</summary>
+    public static string WithTenant(string text, TenantId tenant)
+    {
+        var parts = text.Split(' ');
+        parts[1] = tenant.Value.ToString(CultureInfo.InvariantCulture);
+        return string.Join(' ', parts);
+    }
+
     public static MailOrigin? ReadOrigin(string? text)
     {
         Span<long> numbers = stackalloc long[5];

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Provisioning;
+using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Aliases;
@@ -99,12 +100,20 @@ internal static class AliasCommand
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The alias address" };
-        var command = new Command("remove", "Removes an alias") { address };
+        var dryRun = new DryRunOption();
+        var command = new Command("remove", "Removes an alias") { address, dryRun };
         command.SetExamples("alias remove info@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var alias = Spell(arguments.GetRequiredValue(address));
-            await client.DeleteAsync($"aliases/{AdminClient.Escape(alias)}", cancellationToken);
+            var path = $"aliases/{AdminClient.Escape(alias)}";
+            if (arguments.GetValue(dryRun))
+            {
+                await DryRunOption.PreviewRemovalAsync(client, path, terminal, cancellationToken);
+                return;
+            }
+
+            await client.DeleteAsync(path, cancellationToken);
             terminal.Line($"Alias {alias} was removed.");
         });
     }

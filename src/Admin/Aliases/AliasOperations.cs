@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Aliases;
 
-internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets)
+internal sealed class AliasOperations(
+    CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets, ReferenceOperations references)
 {
     public Task<Outcome<Page<AliasView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
@@ -76,9 +78,11 @@ internal sealed class AliasOperations(CallerDirectory lookup, IDirectoryStore di
             return Refusal.NotFound("alias", address);
         }
 
+        var preview = await references.PreviewAliasAsync(caller, address, skipsQueue: false, cancellationToken);
         using var audit = caller.Audit("alias.remove", owned.Tenant, address).Set("targets", found.Targets, null);
-        return Refusal.From(
-            await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken), "alias", address);
+        var change = await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken);
+        preview.WarnIfDone(caller, change);
+        return Refusal.From(change, "alias", address);
     }
 
     private static AliasView View(AliasRecord row) => new($"{row.LocalPart}@{row.DomainName}", row.Targets);

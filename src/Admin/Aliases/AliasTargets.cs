@@ -7,7 +7,7 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Admin.Aliases;
 
 /// <summary>Checks the targets of an alias, of forwarding or of an imported alias.</summary>
-internal sealed class AliasTargets(CallerDirectory lookup, AccountDirectory accounts, OutboundOptions outbound)
+internal sealed class AliasTargets(AccountDirectory accounts, OutboundOptions outbound)
 {
     /// <summary>Each target gets its own copy of a message. Longer lists need a mailing list server.</summary>
     public const int CountMax = 1000;
@@ -50,7 +50,7 @@ internal sealed class AliasTargets(CallerDirectory lookup, AccountDirectory acco
     {
         var at = target.LastIndexOf('@');
         var (localPart, domain) = (target[..at], target[(at + 1)..]);
-        if (!caller.IsHost && await lookup.FindDomainAsync(caller, domain, cancellationToken) is null)
+        if (!caller.IsHost && await accounts.FindTenantAsync(domain, cancellationToken) != caller.Tenant)
         {
             return null;
         }
@@ -60,12 +60,11 @@ internal sealed class AliasTargets(CallerDirectory lookup, AccountDirectory acco
             localPart == AliasRecord.CatchAll ? AddressName.Postmaster : localPart, domain, cancellationToken);
         return verdict switch
         {
-            RecipientVerdict.Unknown when await accounts.FindHostedAsync(domain, cancellationToken) is { Relay: { } } =>
-                null,
-            RecipientVerdict.Unknown => $"{target} has no mailbox",
+            RecipientVerdict.Unknown when await accounts.IsMissingAsync(localPart, domain, cancellationToken) =>
+                $"{target} has no mailbox",
             RecipientVerdict.NotLocal when !outbound.IsOn =>
                 $"{target} is at another server, and outbound delivery is off (Outbound.Enabled)",
-            RecipientVerdict.Disabled => $"{target} is suspended",
+            RecipientVerdict.Disabled when caller.May(Permission.ReadTenant) => $"{target} is suspended",
             _ => null,
         };
     }

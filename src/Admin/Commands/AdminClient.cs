@@ -31,6 +31,9 @@ internal sealed class AdminClient : IDisposable
         }
     }
 
+    /// <summary>Where the warnings of successful requests are printed.</summary>
+    public TextWriter Warnings { get; init; } = TextWriter.Null;
+
     public void Dispose() => _http.Dispose();
 
     public static string Escape(string segment) => Uri.EscapeDataString(segment);
@@ -201,6 +204,11 @@ internal sealed class AdminClient : IDisposable
 
         if (answer.IsSuccessStatusCode)
         {
+            foreach (var warning in WarningHeader.Read(answer))
+            {
+                await Warnings.WriteLineAsync($"Warning: {warning}");
+            }
+
             return answer;
         }
 

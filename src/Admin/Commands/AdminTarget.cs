@@ -81,7 +81,10 @@ internal sealed class AdminTarget
             throw new CommandException(ExitCode.Usage, $"{url} is not an http or https address.");
         }
 
-        return new AdminClient(address, Token(arguments.GetValue(_tokenFile), node, address));
+        return new AdminClient(address, Token(arguments.GetValue(_tokenFile), node, address))
+        {
+            Warnings = TextWriter.Synchronized(arguments.InvocationConfiguration.Error),
+        };
     }
 
     /// <summary>The configured SCRAM iteration count for new passwords.</summary>

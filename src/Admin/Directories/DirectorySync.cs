@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
@@ -166,12 +167,14 @@ internal sealed class DirectorySync(
             var plan = await Task.Factory.StartNew(
                 () => new SyncPlan(contents, tenant, settings.KeepLocalUsers, request.Relink, request.Divert),
                 cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            var references = ReferenceView.Of(await store.FindReferencesAsync(tenant, plan.Steps, cancellationToken));
             var stop = plan.ReasonToStop(settings.SuspendLimit, request.Confirm);
             report = report with
             {
                 Result = stop is null ? SyncReport.Done : SyncReport.Stopped, Problem = stop,
                 Server = server.ToString(), Users = plan.Users, Groups = plan.Groups,
-                Skipped = contents.Warnings.Count, Warnings = contents.Warnings.ToLines(),
+                Skipped = contents.Warnings.Count,
+                Warnings = [.. contents.Warnings.ToLines(), .. ReferenceView.NotesOf(references)],
             };
             report = stop is not null || request.DryRun ? report.With(plan.Steps)
                 : await WriteAsync(caller, claim, plan, written, cancellationToken) ? report.With(written)

@@ -13,7 +13,8 @@ internal sealed class SyncPlan
 {
     private readonly DirectoryContents _directory;
     private readonly TenantContents _tenant;
-    private readonly Dictionary<string, DomainRecord> _domains = [];
+    private readonly RenamedDomains _renamed;
+    private readonly Dictionary<string, DomainRecord> _domains;
     private readonly Dictionary<HostedAddress, StoredAlias> _aliases;
 
     /// <summary>The user at each address after the steps so far. The value is null for a new user.</summary>
@@ -30,6 +31,8 @@ internal sealed class SyncPlan
         DirectoryContents directory, TenantContents tenant, bool keepsLocalUsers, bool relinks, bool diverts = false)
     {
         (_directory, _tenant) = (directory, tenant);
+        _renamed = new(directory, tenant);
+        _domains = new(_renamed.ByOldName);
         foreach (var domain in tenant.Domains)
         {
             _ = _domains.TryAdd(DomainName.ToAscii(domain.Name), domain);
@@ -112,6 +115,11 @@ internal sealed class SyncPlan
         MailAddressText.TrySplitNew(address, false, out var localPart, out var name, out _)
         && _domains.TryGetValue(DomainName.ToAscii(name), out var domain) ? new(domain, localPart) : null;
 
+    /// <summary>user+tag leads to the user, unless it is a user or an alias of its own.</summary>
+    private string WithoutTag(string target) => target.IndexOf('+', StringComparison.Ordinal) is > 0 and var plus
+        && HostedOrNull(target) is { } hosted && !_holders.ContainsKey(hosted) && !_aliases.ContainsKey(hosted)
+            ? target[..plus] + target[target.LastIndexOf('@')..] : target;
+
     private void WarnOfIgnored(HostedAddress address, IEnumerable<string> attributes)
     {
         foreach (var attribute in attributes)
@@ -171,7 +179,7 @@ internal sealed class SyncPlan
         var waiting = moving.ToLookup(static person => person.Candidates[0]);
         var references = (moving.Count == 0 ? [] : _tenant.Aliases)
             .SelectMany(static alias => alias.Targets.Select((to, at) => new StoredTarget(alias.Address, at, to)))
-            .ToLookup(static reference => DomainName.FoldAddress(reference.Target));
+            .ToLookup(reference => DomainName.FoldAddress(WithoutTag(reference.Target)));
         var moved = new Dictionary<HostedAddress, HostedAddress>();
         foreach (var first in moving)
         {
@@ -355,7 +363,7 @@ internal sealed class SyncPlan
 
         return HostedOrNull(target) is { } hosted
             && (hosted == person.Address || person.Primary.Contains(hosted) || person.Further.Contains(hosted))
-            ? null : target;
+            ? null : _renamed.Current(target);
     }
 
     private void PlanAliases(List<Person> people, HashSet<HostedAddress> forwarded)
@@ -430,7 +438,7 @@ internal sealed class SyncPlan
 
             Groups++;
             WarnOfIgnored(first, group.Ignored);
-            var recipients = members.RecipientsOf(group);
+            var recipients = members.RecipientsOf(group)?.Select(_renamed.Current).Distinct().ToImmutableArray();
             if (recipients is null or [])
             {
                 Warnings.Add(first.ToString(), recipients is null
@@ -452,7 +460,7 @@ internal sealed class SyncPlan
     /// <summary>A contact's addresses in the tenant's domains lead to its address elsewhere.</summary>
     private IEnumerable<SyncStep> AliasesOf(DirectoryContact contact)
     {
-        var target = HostedOrNull(contact.Address);
+        var (target, current) = (HostedOrNull(contact.Address), _renamed.Current(contact.Address));
         var addresses = Hosted([.. contact.Further.Where(one => HostedOrNull(one) is not null)]).Distinct().ToList();
         var isValid = MailAddressText.TrySplitNew(contact.Address, false, out _, out _, out _);
         if (addresses is [var first, ..])
@@ -461,7 +469,7 @@ internal sealed class SyncPlan
         }
 
         return addresses.Where(address => isValid && address != target)
-            .Select(address => new SyncStep(SyncAction.SetAlias, address) { Targets = [contact.Address] });
+            .Select(address => new SyncStep(SyncAction.SetAlias, address) { Targets = [current] });
     }
 
     /// <summary>A user in the directory, with those addresses that are in the tenant's domains.</summary>

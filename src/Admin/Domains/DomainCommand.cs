@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 
@@ -80,6 +81,12 @@ internal static class DomainCommand
                 throw new CommandException(
                     ExitCode.Refused,
                     $"{domain} has {contents.Describe()}; --with-users removes these with the domain.");
+            }
+
+            if (arguments.GetValue(dryRun) || confirmation.IsAsked(arguments, terminal))
+            {
+                await DryRunOption.PrintReferencesAsync(
+                    client, $"domains/{AdminClient.Escape(domain)}", terminal.Error, cancellationToken);
             }
 
             if (arguments.GetValue(dryRun))

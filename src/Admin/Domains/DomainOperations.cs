@@ -2,6 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.DomainClaims;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
@@ -12,7 +13,7 @@ namespace MailCluster.Admin.Domains;
 
 internal sealed class DomainOperations(
     CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys,
-    IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine)
+    IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine, ReferenceOperations references)
 {
     public async Task<Outcome<Page<DomainView>>> ListAsync(
         Caller caller, PageRequest page, CancellationToken cancellationToken)
@@ -116,10 +117,11 @@ internal sealed class DomainOperations(
                 + "(--with-users on the command line).");
         }
 
+        var preview = await references.PreviewDomainAsync(caller, name, skipsQueue: false, cancellationToken);
         using var audit = caller.Audit("domain.remove", domain).Set("withUsers", null, withContents);
-        return Refusal.From(
-            await directory.RemoveDomainAsync(name, withContents, cancellationToken), "domain", name,
-            $"{name} has users; withUsers=true removes them with their mail.");
+        var change = await directory.RemoveDomainAsync(name, withContents, cancellationToken);
+        preview.WarnIfDone(caller, change);
+        return Refusal.From(change, "domain", name, $"{name} has users; withUsers=true removes them with their mail.");
     }
 
     private static DomainView Pending(DomainClaimView claim) => new(claim.Name, claim.Tenant) { Pending = claim };

@@ -13,7 +13,9 @@ internal static class AdminEndpoints
             .ProducesProblem(StatusCodes.Status403Forbidden)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
         ((IEndpointConventionBuilder)admin).Finally(static endpoint => endpoint.RequestDelegate =
-            new AdminRequest(((RouteEndpointBuilder)endpoint).RoutePattern, endpoint.RequestDelegate!).InvokeAsync);
+            new AdminRequest(
+                ((RouteEndpointBuilder)endpoint).RoutePattern, new((RouteEndpointBuilder)endpoint),
+                endpoint.RequestDelegate!).InvokeAsync);
         foreach (var feature in AdminFeatures.All)
         {
             feature.MapEndpoints(admin);

@@ -17,7 +17,7 @@ internal sealed class RequestCaller
 }
 
 /// <summary>Runs before the parameters of a route are bound: authenticates the request and checks its form.</summary>
-internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler)
+internal sealed class AdminRequest(RoutePattern pattern, IgnoredParameters ignored, RequestDelegate handler)
 {
     private const string Scheme = "Bearer ";
 
@@ -29,8 +29,8 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
 
     public async Task InvokeAsync(HttpContext context)
     {
-        if ((await AuthenticateAsync(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request))
-            is { } problem)
+        if ((await AuthenticateAsync(context) ?? CheckQuery(context.Request) ?? CheckCharset(context.Request)
+            ?? ignored.Check(context.Request)?.ToProblem()) is { } problem)
         {
             await problem.ExecuteAsync(context);
             return;
@@ -63,6 +63,7 @@ internal sealed class AdminRequest(RoutePattern pattern, RequestDelegate handler
             request.Caller = caller with
             {
                 Source = (source is { IsIPv4MappedToIPv6: true } ? source.MapToIPv4() : source)?.ToString(),
+                OnWarning = warning => WarningHeader.Add(context.Response, warning),
             };
         }
 

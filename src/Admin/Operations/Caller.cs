@@ -39,10 +39,22 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// </summary>
     public bool IsHost => Role == Role.HostAdministrator;
 
+    /// <summary>Passes a warning to the client of this request. Null if nobody would read it.</summary>
+    public Action<string>? OnWarning { get; init; }
+
     public AuditActor Actor => new(Name, (int)Role, Source ?? "");
 
     /// <summary>A background job of the node, such as "directory sync".</summary>
     public static Caller Job(string name) => Host with { Name = name };
+
+    /// <summary>Tells the caller, in whole sentences, about a problem that did not stop the operation.</summary>
+    public void Warn(string? warning)
+    {
+        if (warning is not null)
+        {
+            OnWarning?.Invoke(warning);
+        }
+    }
 
     public bool May(Permission permission) => Require(permission) is null;
 

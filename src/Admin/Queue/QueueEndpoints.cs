@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
@@ -55,9 +56,9 @@ internal static class QueueEndpoints
                     queue.SetHeldAsync(caller, id, isHeld: false, cancel).OkAsync())
             .Describe("releaseQueued", "Releases a held message for delivery", 404);
         api.MapPost("/queue/{id}/remove",
-                (string id, [AsParameters] HeldRequest request, Caller caller, QueueOperations queue,
-                    CancellationToken cancel) =>
-                    queue.RemoveAsync(caller, id, request.Return == true, cancel).OkAsync())
+                (string id, [Description("Sends a bounce. Default: false")] bool? @return, Caller caller,
+                    QueueOperations queue, CancellationToken cancel) =>
+                    queue.RemoveAsync(caller, id, @return == true, cancel).OkAsync())
             .Describe("removeQueued", "Deletes a queued message", 404);
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.References;
 
 namespace MailCluster.Admin.Renames;
 
@@ -42,18 +43,21 @@ internal static class RenameCommands
         {
             Description = "Gives up the old name. By default, it stays as an alias, and mail to it still arrives",
         };
+        var dryRun = new DryRunOption();
         command.Add(old);
         command.Add(name);
         command.Add(noAlias);
+        command.Add(dryRun);
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var (before, keepsAlias) = (arguments.GetRequiredValue(old), !arguments.GetValue(noAlias));
             var done = await PostAsync(
                 client, $"{collection}/{AdminClient.Escape(before)}/rename",
-                new NewName(arguments.GetRequiredValue(name), keepsAlias), RenameJson.Default.NewName,
-                cancellationToken);
+                new NewName(arguments.GetRequiredValue(name), keepsAlias, arguments.GetValue(dryRun)),
+                RenameJson.Default.NewName, cancellationToken);
             var alias = keepsAlias ? " Mail to the old name still arrives." : "";
-            Show(terminal, $"{before} is now {done.Name}.{alias}", done);
+            Show(terminal, done, arguments.GetValue(dryRun)
+                ? $"{before} would become {done.Name}; nothing was changed." : $"{before} is now {done.Name}.{alias}");
         });
     }
 
@@ -61,16 +65,19 @@ internal static class RenameCommands
     {
         var old = new Argument<string>("tenant") { Description = "The tenant's name" };
         var name = new Argument<string>("new-name") { Description = "The new name" };
-        var command = new Command("rename", "Renames a tenant") { old, name };
+        var dryRun = new DryRunOption();
+        var command = new Command("rename", "Renames a tenant") { old, name, dryRun };
         command.SetExamples("tenant rename 'Example Ltd' 'Example Group'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var before = arguments.GetRequiredValue(old);
             var done = await PostAsync(
                 client, $"tenants/{AdminClient.Escape(before)}/rename",
-                new NewTenantName(arguments.GetRequiredValue(name)), RenameJson.Default.NewTenantName,
-                cancellationToken);
-            Show(terminal, $"The tenant \"{before}\" is now \"{done.Name}\".", done);
+                new NewTenantName(arguments.GetRequiredValue(name), arguments.GetValue(dryRun)),
+                RenameJson.Default.NewTenantName, cancellationToken);
+            Show(terminal, done, arguments.GetValue(dryRun)
+                ? $"The tenant \"{before}\" would become \"{done.Name}\"; nothing was changed."
+                : $"The tenant \"{before}\" is now \"{done.Name}\".");
         });
     }
 
@@ -78,19 +85,27 @@ internal static class RenameCommands
     {
         var domain = CommandArguments.Domain();
         var tenant = new Argument<string>("tenant") { Description = "The existing tenant that gets the domain" };
-        var confirmation = new Confirmation();
+        var (confirmation, dryRun) = (new Confirmation(), new DryRunOption());
         var command =
-            new Command("move", "Moves a domain with its users and mail to another tenant") { domain, tenant };
+            new Command("move", "Moves a domain with its users and mail to another tenant") { domain, tenant, dryRun };
         confirmation.AddTo(command);
         command.SetExamples("domain move example.test 'Example Group'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var (name, owner) = (arguments.GetRequiredValue(domain), arguments.GetRequiredValue(tenant));
+            if (arguments.GetValue(dryRun))
+            {
+                Show(terminal, await MoveAsync(true), $"{name} would move to \"{owner}\"; nothing was changed.");
+                return;
+            }
+
             confirmation.Require(arguments, terminal, $"Give \"{owner}\" the users and all the mail of {name}?");
-            var done = await PostAsync(
-                client, $"domains/{AdminClient.Escape(name)}/move", new NewOwner(owner), RenameJson.Default.NewOwner,
-                cancellationToken);
-            Show(terminal, $"{done.Name} now belongs to the tenant \"{owner}\".", done);
+            var done = await MoveAsync(false);
+            Show(terminal, done, $"{done.Name} now belongs to the tenant \"{owner}\".");
+
+            Task<RenameView> MoveAsync(bool isDryRun) => PostAsync(
+                client, $"domains/{AdminClient.Escape(name)}/move", new NewOwner(owner, isDryRun),
+                RenameJson.Default.NewOwner, cancellationToken);
         });
     }
 
@@ -101,17 +116,18 @@ internal static class RenameCommands
             path, JsonContent.Create(body, type), TimeSpan.FromHours(1), RenameJson.Default.RenameView,
             cancellationToken);
 
-    private static void Show(Terminal terminal, string result, RenameView done)
+    private static void Show(Terminal terminal, RenameView done, string result)
     {
         terminal.Line(result);
         if (done.Targets + done.Queued > 0)
         {
             terminal.Line(string.Create(
                 CultureInfo.InvariantCulture,
-                $"Changed with it: {done.Targets:N0} alias targets, {done.Queued:N0} queued messages."));
+                $"The change includes {done.Targets:N0} alias targets and {done.Queued:N0} queued messages."));
         }
 
-        foreach (var note in done.Notes)
+        DryRunOption.Print(terminal.Output, done.References);
+        foreach (var note in done.OtherNotes())
         {
             terminal.Line(note);
         }

@@ -3,8 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Tenants;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
 
 namespace MailCluster.Admin.Renames;
@@ -14,7 +16,7 @@ namespace MailCluster.Admin.Renames;
 /// </summary>
 internal sealed class RenameOperations(
     CallerDirectory lookup, IDirectoryStore directory, RenameStore store, DomainMove move, IQuotaStore limits,
-    MailboxQuotas quotas, RoutedTenants routed)
+    MailboxQuotas quotas, RoutedTenants routed, ReferenceStore references)
 {
     public async Task<Outcome<RenameView>> RenameUserAsync(
         Caller caller, string address, NewName wanted, CancellationToken cancellationToken)
@@ -45,13 +47,17 @@ internal sealed class RenameOperations(
         }
 
         var renamed = $"{localPart}@{domain.Name}";
+        var report = await FindAsync(
+            caller, DomainName.FoldAddress(renamed) == DomainName.FoldAddress(user.Address) ? null
+                : AddressChange.Rename(user, localPart, domain.Name, wanted.KeepAlias),
+            wanted.DryRun, cancellationToken);
         using var audit = caller.Audit("user.rename", user).Set("address", user.Address, renamed)
             .Set("keepAlias", null, wanted.KeepAlias);
-        var result = await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, cancellationToken);
-        return result.Change switch
+        var result = wanted.DryRun ? await store.CheckAsync(user, localPart, domain, cancellationToken)
+            : await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, cancellationToken);
+        return result switch
         {
-            DirectoryChange.Done => new RenameView(
-                renamed, result.Targets, result.Queued, [$"Mail clients must now log in as {renamed}."]),
+            DirectoryChange.Done => View(renamed, report, [$"Mail clients must log in as {renamed}."]),
             DirectoryChange.AlreadyExists =>
                 Refusal.Conflict("The address is taken", $"{renamed} is already a user or an alias."),
             _ => Refusal.NotFound("user", address),
@@ -77,21 +83,25 @@ internal sealed class RenameOperations(
             return Refusal.NotFound("domain", name);
         }
 
+        var isOnlySpelling = DomainName.ToAscii(wanted.Name) == DomainName.ToAscii(domain.Name);
+        var report = await FindAsync(
+            caller, isOnlySpelling ? null : AddressChange.Rename(domain, wanted.Name, wanted.KeepAlias), wanted.DryRun,
+            cancellationToken);
         using var audit = caller.Audit("domain.rename", domain).Set("name", domain.Name, wanted.Name)
             .Set("keepAlias", null, wanted.KeepAlias);
-        var result = await store.RenameDomainAsync(domain, wanted.Name, wanted.KeepAlias, cancellationToken);
-        if (result.Change != DirectoryChange.Done)
+        var result = wanted.DryRun ? await store.CheckAsync(domain, wanted.Name, cancellationToken)
+            : await store.RenameDomainAsync(domain, wanted.Name, wanted.KeepAlias, cancellationToken);
+        if (result != DirectoryChange.Done)
         {
             return Refusal.From(
-                result.Change, "domain", result.Change == DirectoryChange.NotFound ? name : wanted.Name)!;
+                result, "domain", result == DirectoryChange.NotFound ? name : wanted.Name)!;
         }
 
-        return new RenameView(
-            wanted.Name, result.Targets, result.Queued,
-            DomainName.ToAscii(wanted.Name) == DomainName.ToAscii(domain.Name) ? [] :
+        return View(
+            wanted.Name, report, isOnlySpelling ? [] :
             [
                 $"Publish the DNS records of {wanted.Name}. Its mail is unsigned until its DKIM keys are there.",
-                $"Mail clients must now log in with addresses in {wanted.Name}.",
+                $"Mail clients must log in with addresses in {wanted.Name}.",
             ]);
     }
 
@@ -102,17 +112,16 @@ internal sealed class RenameOperations(
         {
             using var audit =
                 caller.Audit("tenant.rename", tenant.Id, tenant.Name).Set("name", tenant.Name, wanted.Name);
-            var change = await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken);
+            var change = !wanted.DryRun ? await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken)
+                : await lookup.FindTenantAsync(caller, wanted.Name, cancellationToken) is { } other
+                && other.Id != tenant.Id ? DirectoryChange.AlreadyExists : DirectoryChange.Done;
             if (change != DirectoryChange.Done)
             {
                 return Refusal.From(change, "tenant", change == DirectoryChange.NotFound ? name : wanted.Name)!;
             }
 
-            return new RenameView(
-                wanted.Name, 0, 0,
-                routed.Names.Contains(tenant.Name, StringComparer.OrdinalIgnoreCase)
-                    ? [$"Outbound.Routes refers to \"{tenant.Name}\". Correct it, or the nodes will not start again."]
-                    : []);
+            var routes = routed.ReferencesTo(tenant.Name);
+            return new RenameView(wanted.Name, 0, 0, [.. ReferenceView.NotesOf(routes)], routes);
         });
 
     public async Task<Outcome<RenameView>> MoveDomainAsync(
@@ -134,9 +143,14 @@ internal sealed class RenameOperations(
             return Refusal.NotFound("tenant", wanted.Tenant);
         }
 
+        var report = await FindAsync(
+            caller, domain.Tenant == tenant.Id ? null : AddressChange.Move(domain, tenant.Id), wanted.DryRun,
+            cancellationToken);
+
         // A client that stops waiting must not leave the move half done.
-        var result = new RenameResult(await move.MoveAccountsAsync(domain, tenant.Id, CancellationToken.None));
-        if (result.Change == DirectoryChange.Done)
+        var result = wanted.DryRun ? await move.CheckAsync(domain, tenant.Id, cancellationToken)
+            : await move.MoveAccountsAsync(domain, tenant.Id, CancellationToken.None);
+        if (result == DirectoryChange.Done && !wanted.DryRun)
         {
             // Each tenant gets an entry, and neither learns the name of the other.
             using var audit = caller.Audit("domain.move", domain.Tenant, domain.Name).Set("tenant", owner.Name, null);
@@ -144,13 +158,27 @@ internal sealed class RenameOperations(
             result = await move.FinishAsync(domain, tenant.Id, CancellationToken.None);
         }
 
-        return result.Change switch
+        return result switch
         {
-            DirectoryChange.Done => new RenameView(domain.Name, 0, result.Queued, await NotesAsync(tenant)),
+            DirectoryChange.Done => View(domain.Name, report, await NotesAsync(tenant)),
             DirectoryChange.Conflict => Refusal.Conflict(
                 "The tenant is full", $"With the users of {domain.Name}, {tenant.Name} would exceed its user limit."),
             _ => Refusal.Conflict("The domain or the tenant was changed by another request", "Try again."),
         };
+    }
+
+    private static RenameView View(string name, ReferenceReport report, IEnumerable<string> notes)
+    {
+        var found = ReferenceView.Of(report);
+        return new(name, report.Targets, report.Queued, [.. notes, .. ReferenceView.NotesOf(found)], found);
+    }
+
+    /// <param name="change">Null if no address changes its meaning.</param>
+    private async Task<ReferenceReport> FindAsync(
+        Caller caller, AddressChange? change, bool isDryRun, CancellationToken cancellationToken)
+    {
+        var report = new ReferenceReport(caller.IsHost) { UsesNewNames = !isDryRun };
+        return change is null ? report : await references.FindAsync(change, report, cancellationToken);
     }
 
     private async Task<Refusal?> CheckAsync(

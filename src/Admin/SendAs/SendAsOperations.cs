@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -9,7 +10,8 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.SendAs;
 
 /// <summary>Manages the grants that let a user send as addresses that do not lead to the user's mailbox.</summary>
-internal sealed class SendAsOperations(CallerDirectory lookup, IDirectoryStore directory, SendingStore store)
+internal sealed class SendAsOperations(
+    CallerDirectory lookup, IDirectoryStore directory, SendingStore store, AccountDirectory accounts)
 {
     public Task<Outcome<Page<SendAsView>>> ListAsync(
         Caller caller, string address, PageRequest page, CancellationToken cancellationToken) =>
@@ -52,6 +54,7 @@ internal sealed class SendAsOperations(CallerDirectory lookup, IDirectoryStore d
             }
 
             var grant = new SendAsGrant(DomainName.FoldAddress(sender.Trim()), IsExternal: domain is null);
+            caller.Warn(await accounts.WarnOfMissingAsync(user.Tenant, [grant.Address], cancellationToken));
             if (grant == await FindGrantAsync(user, sender, cancellationToken))
             {
                 return null;

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
@@ -6,7 +7,8 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.SenderLists;
 
 /// <summary>Manages the allowed and blocked senders of tenants and users.</summary>
-internal sealed class SenderListOperations(CallerDirectory lookup, SenderListStore store, TimeProvider time)
+internal sealed class SenderListOperations(
+    CallerDirectory lookup, SenderListStore store, TimeProvider time, AccountDirectory accounts)
 {
     private const int QuotedLengthMax = 100;
 
@@ -48,6 +50,7 @@ internal sealed class SenderListOperations(CallerDirectory lookup, SenderListSto
 
         var action = request.Action.ToLowerInvariant();
         string[] patterns = [.. request.Senders.Select(static sender => SenderPattern.Normalize(sender)!).Distinct()];
+        caller.Warn(await accounts.WarnOfMissingAsync(caller.Tenant, patterns, cancellationToken));
         using var audit = found.Audit($"sender.{action}").Set("senders", null, NameList.Write([.. patterns]));
         return Refusal.From(
             await store.SetAsync(found.Owner, patterns, action == "allow", time.GetUtcNow(), cancellationToken),

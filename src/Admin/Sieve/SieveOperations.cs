@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -14,7 +15,8 @@ namespace MailCluster.Admin.Sieve;
 internal sealed record ScriptOwner(SieveOwner Id, TenantId? Tenant, string Name, AccountRecord? User = null);
 
 /// <summary>Manages the Sieve scripts of users, tenants and the host.</summary>
-internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore scripts)
+internal sealed class SieveOperations(
+    CallerDirectory lookup, SieveScriptStore scripts, AccountDirectory accounts)
 {
     public static Permission PermissionFor(SieveScope scope, bool changes) =>
         scope.User is not null ? changes ? Permission.ChangeMailbox : Permission.ReadMailbox
@@ -69,14 +71,17 @@ internal sealed class SieveOperations(CallerDirectory lookup, SieveScriptStore s
         Caller caller, SieveScope scope, string name, NewSieveScript script,
         Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) => ChangeAsync(
         caller, scope, "sieve.put", name,
-        (owner, audit) =>
+        async (owner, audit) =>
         {
             // The generated serializer writes a null array as an empty string.
             var content = script.Bytes is [_, ..] bytes ? bytes : Encoding.UTF8.GetBytes(script.Content);
             audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
-            return script is { Unchecked: true, Activate: false }
-                ? scripts.PutInactiveAsync(owner, name, content, cancellationToken)
-                : scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
+            var outcome = script is { Unchecked: true, Activate: false }
+                ? await scripts.PutInactiveAsync(owner, name, content, cancellationToken)
+                : await scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
+            caller.Warn(await accounts.WarnOfMissingAsync(
+                caller.Tenant, outcome.IsDone ? ScriptAddresses.Of(owner.Level, content) : [], cancellationToken));
+            return outcome;
         },
         cancellationToken);
 

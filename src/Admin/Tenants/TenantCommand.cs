@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
@@ -178,11 +179,18 @@ internal static class TenantCommand
 
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
-        var command = new Command("remove", "Removes a tenant that has no domains") { Name };
+        var dryRun = new DryRunOption();
+        var command = new Command("remove", "Removes a tenant that has no domains") { Name, dryRun };
         command.SetExamples("tenant remove 'Example Ltd'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var name = arguments.GetRequiredValue(Name);
+            if (arguments.GetValue(dryRun))
+            {
+                await DryRunOption.PreviewRemovalAsync(client, Path(name), terminal, cancellationToken);
+                return;
+            }
+
             await client.DeleteAsync(Path(name), cancellationToken);
             terminal.Line($"Tenant {name} was removed.");
         });

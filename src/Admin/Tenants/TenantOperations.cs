@@ -1,12 +1,14 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Admin.Tenants;
 
 /// <summary>Manages tenants: the customers who own domains, with their overall limits and their suspension.</summary>
-internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tenants)
+internal sealed class TenantOperations(
+    CallerDirectory lookup, ITenantStore tenants, ReferenceOperations references)
 {
     /// <summary>Returns null if the text can be the name of a tenant.</summary>
     public static Refusal? CheckName(string name) =>
@@ -101,9 +103,11 @@ internal sealed class TenantOperations(CallerDirectory lookup, ITenantStore tena
             return Refusal.NotFound("tenant", name);
         }
 
+        var preview = await references.PreviewTenantAsync(caller, name, cancellationToken);
         using var audit = caller.Audit("tenant.remove", found.Id, found.Name);
         Record(audit, found.Terms, null);
         var change = await tenants.RemoveAsync(name, cancellationToken);
+        preview.WarnIfDone(caller, change);
         if (change != DirectoryChange.Conflict)
         {
             return Refusal.From(change, "tenant", name);

@@ -6,7 +6,6 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
-using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Renames;
 
@@ -188,10 +187,10 @@ internal sealed class TraceOperations(
     /// can forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox. A domain
     /// counts only for events from the time at which the tenant got it.
     /// </summary>
-    private static TraceView? ForTenant(TraceView view, Dictionary<string, DateTimeOffset> domains)
+    private static TraceView? ForTenant(TraceView view, OwnedNames domains)
     {
         var (isOwnUser, isOwnRecipient) = (IsOwn(view.User), IsOwn(view.Recipient));
-        if (view.Mailbox is not null && !IsOwn(view.Mailbox))
+        if (view.Mailbox is not null && !domains.HadMailbox(view.Mailbox, view.Time))
         {
             return view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient)
                 ? view with { Mailbox = null, Reason = null, User = isOwnUser ? view.User : null } : null;
@@ -200,10 +199,7 @@ internal sealed class TraceOperations(
         return view.Mailbox is not null || isOwnUser || isOwnRecipient
             ? view with { User = isOwnUser ? view.User : null } : null;
 
-        bool IsOwn(string? address) =>
-            address is not null
-            && domains.TryGetValue(DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]), out var since)
-            && view.Time >= since;
+        bool IsOwn(string? address) => domains.HadAddress(address, view.Time);
     }
 
     private static string? Given(string text) => text.Length == 0 ? null : text;
@@ -228,6 +224,6 @@ internal sealed class TraceOperations(
         return domains.Length > DomainsMax
             ? Refusal.Invalid(
                 "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".")
-            : filter with { Domains = domains };
+            : filter with { Domains = [.. domains, .. (await owners.ListAsync(tenant, cancellationToken)).Former] };
     }
 }

@@ -4,6 +4,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Search;
 using MailCluster.Frontend.Admin;
 
@@ -87,7 +88,7 @@ internal static class UserCommand
     /// <summary>
     /// Names the scheme of an imported hash, because SCRAM does not work until the user has logged in once.
     /// </summary>
-    private static string State(UserView user) =>
+    internal static string State(UserView user) =>
         user.Suspended ? "suspended"
         : user.FromDirectory ? "active, from the directory"
         : !user.CanLogIn ? "no password"
@@ -137,16 +138,25 @@ internal static class UserCommand
     {
         var address = CommandArguments.User();
         var forGood = new Option<bool>("--for-good") { Description = "Deletes the user and the mail permanently" };
-        var confirmation = new Confirmation();
+        var (confirmation, dryRun) = (new Confirmation(), new DryRunOption());
         var command = new Command(
             "remove", "Removes a user with the mailbox; 'user restore' can undo this for a limited time") { address, forGood };
+        command.Add(dryRun);
         confirmation.AddTo(command);
         command.SetExamples("user remove ann@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var user = arguments.GetRequiredValue(address);
+            var path = $"users/{AdminClient.Escape(user)}";
+            if (arguments.GetValue(dryRun))
+            {
+                await DryRunOption.PreviewRemovalAsync(client, path, terminal, cancellationToken);
+                return;
+            }
+
             if (confirmation.IsAsked(arguments, terminal))
             {
+                await DryRunOption.PrintReferencesAsync(client, path, terminal.Output, cancellationToken);
                 var mailbox = await client.GetAsync(
                     $"mailboxes/{AdminClient.Escape(user)}", MailboxJson.Default.MailboxView, cancellationToken);
                 confirmation.Require(arguments, terminal, string.Create(
@@ -158,7 +168,7 @@ internal static class UserCommand
                 $"users/{AdminClient.Escape(user)}/forwarding", ForwardingJson.Default.ForwardingView,
                 cancellationToken);
             var query = arguments.GetValue(forGood) ? "?forGood=true" : "";
-            await client.DeleteAsync($"users/{AdminClient.Escape(user)}{query}", cancellationToken);
+            await client.DeleteAsync(path + query, cancellationToken);
             terminal.Line($"User {user} was removed.");
             if (forwarding is { Targets: [_, ..] targets })
             {

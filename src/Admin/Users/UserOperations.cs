@@ -4,6 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
@@ -12,7 +13,7 @@ namespace MailCluster.Admin.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    SuspensionStore suspensions, Invitations invitations, AccountOptions options)
+    SuspensionStore suspensions, Invitations invitations, AccountOptions options, ReferenceOperations references)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
@@ -60,6 +61,7 @@ internal sealed class UserOperations(
         using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
         if (await TryCreateAsync(user, localPart, owned, password?.Value, cancellationToken))
         {
+            await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
             return await FindAsync(caller, user.Address, cancellationToken);
         }
 
@@ -138,9 +140,11 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
+        var preview = await references.PreviewUserAsync(caller, address, cancellationToken);
         using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
             .Set("address", address, null);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
+        preview.WarnIfDone(caller, change);
         if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
             && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
         {

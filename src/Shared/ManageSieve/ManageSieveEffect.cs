@@ -72,6 +72,9 @@ internal abstract record ScriptResult
 
     public sealed record Done : ScriptResult;
 
+    /// <summary>The script is valid, but probably has a mistake (WARNINGS, RFC 5804 §1.3).</summary>
+    public sealed record Warned(string Text) : ScriptResult;
+
     public sealed record Listed(ImmutableArray<(string Name, bool IsActive)> Scripts) : ScriptResult;
 
     public sealed record Content(byte[] Bytes) : ScriptResult;

@@ -47,6 +47,9 @@ internal static class ScriptCommands
             case ScriptResult.Refused refused:
                 effects.Add(No(refused.Text, refused.Code));
                 return;
+            case ScriptResult.Warned warned:
+                effects.Add(Ok(warned.Text, "WARNINGS"));
+                return;
             case ScriptResult.Content content:
                 effects.Add(Literal(content.Bytes));
                 break;

@@ -87,7 +87,7 @@ internal sealed record Clearance
         switch (route.Kind)
         {
             case RouteKind.Direct when origin.OwnsSender:
-                // The queue follows a domain that is moved to another tenant, and the origin does not.
+                // The queue follows the sender's domain to another tenant, even if the user stays behind.
                 return new(route, false, signature, signer == default ? signer : queue, PoolKind.Own, ChargeOf(origin));
             case RouteKind.RelayHost when origin.OwnsSender && origin.OwnsAuthor:
                 return new(route, false, signature, signer, PoolKind.Own, own);

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Storage.Renames;
 
@@ -18,14 +19,8 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     public async Task<DirectoryChange> MoveAccountsAsync(
         DomainRecord domain, TenantId tenant, CancellationToken cancellationToken)
     {
-        var (change, after) = (DirectoryChange.Done, (string?)"");
-        if (!await engine.ReadAsync(session => HasRoomAsync(session, domain, tenant), cancellationToken)
-            .ConfigureAwait(false))
-        {
-            return DirectoryChange.Conflict;
-        }
-
-        while (after is { } from)
+        var (change, after) = (await CheckAsync(domain, tenant, cancellationToken).ConfigureAwait(false), (string?)"");
+        while (change == DirectoryChange.Done && after is { } from)
         {
             (change, after) = await engine.ChangeAsync(
                 session => MoveBatchAsync(session, domain, tenant, from), static _ => default, cancellationToken)
@@ -36,11 +31,15 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     }
 
     /// <returns>NotFound if the domain or the tenant has changed, and Conflict if the tenant is full.</returns>
-    public Task<RenameResult> FinishAsync(DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            session => FinishAsync(session, domain, tenant),
-            static result => result.Change == DirectoryChange.Done ? ChangeNotice.Everything : default,
-            cancellationToken);
+    public Task<DirectoryChange> FinishAsync(
+        DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(session => FinishAsync(session, domain, tenant), cancellationToken);
+
+    /// <returns>Conflict if the tenant may not have that many more users.</returns>
+    public async Task<DirectoryChange> CheckAsync(
+        DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => HasRoomAsync(session, domain, tenant), cancellationToken)
+            .ConfigureAwait(false) ? DirectoryChange.Done : DirectoryChange.Conflict;
 
     private static async ValueTask<bool> HasRoomAsync(ISqlSession session, DomainRecord domain, TenantId tenant) =>
         domain.Tenant == tenant || await session.NumberAsync(
@@ -88,16 +87,16 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             .ConfigureAwait(false);
     }
 
-    private async ValueTask<RenameResult> FinishAsync(ISqlSession session, DomainRecord domain, TenantId tenant)
+    private async ValueTask<DirectoryChange> FinishAsync(ISqlSession session, DomainRecord domain, TenantId tenant)
     {
         if (!await IsPossibleAsync(session, domain, tenant).ConfigureAwait(false))
         {
-            return new(DirectoryChange.NotFound);
+            return DirectoryChange.NotFound;
         }
 
         if (!await HasRoomAsync(session, domain, tenant).ConfigureAwait(false))
         {
-            return new(DirectoryChange.Conflict);
+            return DirectoryChange.Conflict;
         }
 
         foreach (var removed in await RenameStore.ListRemovedAsync(session, domain).ConfigureAwait(false))
@@ -105,10 +104,6 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             await SetTenantAsync(session, removed, tenant, -tenant.Value).ConfigureAwait(false);
         }
 
-        var queued = domain.Tenant == tenant
-            ? []
-            : await AddressChange.OfDomain(domain, domain.Name).ListQueuedAsync(session, bySender: true)
-                .ConfigureAwait(false);
         var rest = await session.NumbersAsync(
             "SELECT id FROM account WHERE domain = $1 AND tenant <> $2", domain.Id.Value, tenant.Value)
             .ConfigureAwait(false);
@@ -117,28 +112,14 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             await SetTenantAsync(session, ids, tenant, tenant.Value).ConfigureAwait(false);
         }
 
-        foreach (var ids in queued.Select(static row => row.Id).Chunk(DirectoryInserts.BatchRows))
-        {
-            _ = await session.RunAsync("UPDATE spool SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)
-                .ConfigureAwait(false);
-        }
-
         if (domain.Tenant != tenant)
         {
-            // A sync of the new tenant's directory would delete these aliases, because it has no entries for them.
-            _ = await session.RunAsync(
-                "UPDATE alias SET from_directory = 0 WHERE domain = $1 AND from_directory = 1", domain.Id.Value)
-                .ConfigureAwait(false);
-
-            // The domain's pools may be the old tenant's own addresses.
-            _ = await session.RunAsync(
-                $"DELETE FROM domain_setting WHERE domain = $1 AND {SendingStore.NamesPool}", domain.Id.Value)
-                .ConfigureAwait(false);
+            await ReferenceStore.FollowAsync(session, AddressChange.Move(domain, tenant), null).ConfigureAwait(false);
         }
 
         _ = await session.RunAsync(
             "UPDATE domain SET tenant = $2, owned_since = $3 WHERE id = $1 AND tenant <> $2", domain.Id.Value,
             tenant.Value, time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
-        return new(DirectoryChange.Done, Queued: queued.Count);
+        return DirectoryChange.Done;
     }
 }

@@ -1,31 +1,38 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Storage.Renames;
-
-/// <param name="Targets">The number of alias and forwarding targets that now have the new name.</param>
-/// <param name="Queued">The number of outbound queue entries that were changed.</param>
-internal sealed record RenameResult(DirectoryChange Change, int Targets = 0, int Queued = 0);
 
 /// <summary>
 /// Renames users, domains and tenants, each in one transaction. Ids stay the same, so no mailbox is touched.
 /// </summary>
-internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
+internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewriter? rules = null)
 {
     /// <returns>
     /// NotFound if the user or the domain has changed since it was read, and AlreadyExists if the name is taken. An
     /// alias that leads only to this user does not take the name; the user replaces it.
     /// </returns>
-    public Task<RenameResult> RenameUserAsync(
+    public Task<DirectoryChange> RenameUserAsync(
         AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias,
-        CancellationToken cancellationToken) =>
-        ChangeAsync(session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
+        CancellationToken cancellationToken) => engine.ChangeAsync(
+        session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
 
     /// <returns>NotFound if the domain has changed since it was read, and AlreadyExists if the name is taken.</returns>
-    public Task<RenameResult> RenameDomainAsync(
-        DomainRecord domain, string name, bool keepsAlias, CancellationToken cancellationToken) =>
-        ChangeAsync(session => RenameDomainAsync(session, domain, name, keepsAlias), cancellationToken);
+    public Task<DirectoryChange> RenameDomainAsync(
+        DomainRecord domain, string name, bool keepsAlias, CancellationToken cancellationToken) => engine.ChangeAsync(
+        session => RenameDomainAsync(session, domain, name, keepsAlias), cancellationToken);
+
+    /// <summary>Returns what the rename of a user would return.</summary>
+    public ValueTask<DirectoryChange> CheckAsync(
+        AccountRecord user, string localPart, DomainRecord domain, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => CheckAsync(session, user, localPart, domain), cancellationToken);
+
+    /// <summary>Returns what the rename of a domain would return.</summary>
+    public ValueTask<DirectoryChange> CheckAsync(
+        DomainRecord domain, string name, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => CheckAsync(session, domain, name), cancellationToken);
 
     public Task<DirectoryChange> RenameTenantAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
@@ -67,32 +74,25 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
             before, domain.Id.Value, after).ConfigureAwait(false);
     }
 
-    /// <summary>Renames a user inside a directory transaction whose notice covers both domains.</summary>
-    internal static async ValueTask<RenameResult> RenameUserAsync(
+    private async ValueTask<DirectoryChange> RenameUserAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
     {
-        var current = await session.FindAccountAsync(user.LocalPart, user.DomainName).ConfigureAwait(false);
-        if (current?.Id != user.Id || current.Tenant != domain.Tenant
-            || !await IsCurrentAsync(session, domain).ConfigureAwait(false))
+        var result = await CheckAsync(session, user, localPart, domain).ConfigureAwait(false);
+        if (result != DirectoryChange.Done)
         {
-            return new(DirectoryChange.NotFound);
+            return result;
         }
 
-        var (before, after) = (Folded.LocalPart(user.LocalPart), Folded.LocalPart(localPart));
-        var isOnlySpelling = before == after && user.Domain == domain.Id;
-        if (!isOnlySpelling && !await TryTakeNameAsync(session, user, localPart, domain).ConfigureAwait(false))
+        if (Folded.LocalPart(user.LocalPart) == Folded.LocalPart(localPart) && user.Domain == domain.Id)
         {
-            return new(DirectoryChange.AlreadyExists);
+            await SetAddressAsync(session, user, localPart, domain).ConfigureAwait(false);
+            return result;
         }
 
+        _ = await session.DeleteAliasAsync(domain.Id, Folded.LocalPart(localPart)).ConfigureAwait(false);
         await SetAddressAsync(session, user, localPart, domain).ConfigureAwait(false);
-        if (isOnlySpelling)
-        {
-            return new(DirectoryChange.Done);
-        }
-
-        var change = await AddressChange.OfUserAsync(session, user, localPart, domain.Name).ConfigureAwait(false);
-        var result = await FollowAsync(session, change, keepsAlias).ConfigureAwait(false);
+        await ReferenceStore.FollowAsync(session, AddressChange.Rename(user, localPart, domain.Name, keepsAlias), rules)
+            .ConfigureAwait(false);
         if (keepsAlias)
         {
             await session.InsertAliasesAsync(user.Domain, [(user.LocalPart, [$"{localPart}@{domain.Name}"])])
@@ -102,39 +102,38 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
         return result;
     }
 
-    private static async ValueTask<bool> TryTakeNameAsync(
+    private static async ValueTask<DirectoryChange> CheckAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain)
     {
-        if (await session.FindAccountAsync(localPart, domain.Name).ConfigureAwait(false) is not null)
+        var current = await session.FindAccountAsync(user.LocalPart, user.DomainName).ConfigureAwait(false);
+        if (current?.Id != user.Id || current.Tenant != domain.Tenant
+            || !await IsCurrentAsync(session, domain).ConfigureAwait(false))
         {
-            return false;
+            return DirectoryChange.NotFound;
         }
 
-        return await session.FindAliasAsync(localPart, domain.Name).ConfigureAwait(false) is not { } alias
-            || (alias.Targets.All(target => DomainName.FoldAddress(target) == DomainName.FoldAddress(user.Address))
-                && await session.DeleteAliasAsync(domain.Id, Folded.LocalPart(localPart)).ConfigureAwait(false)
-                    == DirectoryChange.Done);
+        var isFree = await session.FindAccountAsync(localPart, domain.Name).ConfigureAwait(false) is { } holder
+            ? holder.Id == user.Id
+            : await session.FindAliasAsync(localPart, domain.Name).ConfigureAwait(false) is not { } alias
+                || alias.Targets.All(target => DomainName.FoldAddress(target) == DomainName.FoldAddress(user.Address));
+        return isFree ? DirectoryChange.Done : DirectoryChange.AlreadyExists;
     }
 
-    private static async ValueTask<RenameResult> FollowAsync(
-        ISqlSession session, AddressChange change, bool keepsAlias) => new(
-        DirectoryChange.Done, await change.RetargetAsync(session).ConfigureAwait(false),
-        await change.RequeueAsync(session, changesSender: !keepsAlias).ConfigureAwait(false));
+    private static async ValueTask<DirectoryChange> CheckAsync(ISqlSession session, DomainRecord domain, string name) =>
+        !await IsCurrentAsync(session, domain).ConfigureAwait(false) ? DirectoryChange.NotFound
+        : await session.NumberAsync(
+            "SELECT id FROM domain WHERE folded IN ($1, $2) AND id <> $3", Folded.Domain(name),
+            ImportPlan.OtherForm(name), domain.Id.Value).ConfigureAwait(false) is null
+            ? DirectoryChange.Done : DirectoryChange.AlreadyExists;
 
-    private async ValueTask<RenameResult> RenameDomainAsync(
+    private async ValueTask<DirectoryChange> RenameDomainAsync(
         ISqlSession session, DomainRecord domain, string name, bool keepsAlias)
     {
         var (id, folded, oldName) = (domain.Id.Value, Folded.Domain(name), DomainName.ToAscii(domain.Name));
-        if (!await IsCurrentAsync(session, domain).ConfigureAwait(false))
+        var result = await CheckAsync(session, domain, name).ConfigureAwait(false);
+        if (result != DirectoryChange.Done)
         {
-            return new(DirectoryChange.NotFound);
-        }
-
-        if (await session.NumberAsync(
-            "SELECT id FROM domain WHERE folded IN ($1, $2) AND id <> $3", folded, ImportPlan.OtherForm(name), id)
-            .ConfigureAwait(false) is not null)
-        {
-            return new(DirectoryChange.AlreadyExists);
+            return result;
         }
 
         _ = await session.RunAsync("UPDATE domain SET name = $2, folded = $3 WHERE id = $1", id, name, folded)
@@ -147,10 +146,11 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
 
         if (DomainName.ToAscii(name) == oldName)
         {
-            return new(DirectoryChange.Done);
+            return result;
         }
 
-        var result = await FollowAsync(session, AddressChange.OfDomain(domain, name), keepsAlias).ConfigureAwait(false);
+        await ReferenceStore.FollowAsync(session, AddressChange.Rename(domain, name, keepsAlias), rules)
+            .ConfigureAwait(false);
         if (keepsAlias)
         {
             await AddAliasDomainAsync(session, domain, name).ConfigureAwait(false);
@@ -165,9 +165,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
             }
         }
 
-        _ = await session.RunAsync(
-            "UPDATE domain SET owned_since = $2 WHERE id = $1", id, time.GetUtcNow().ToUnixTimeMilliseconds())
-            .ConfigureAwait(false);
+        await FormerNames.AddAsync(session, domain, time.GetUtcNow()).ConfigureAwait(false);
         return result;
     }
 
@@ -191,9 +189,4 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time)
                 (ImportPlan.Postmaster, [$"{ImportPlan.Postmaster}@{name}"]),
             ]).ConfigureAwait(false);
     }
-
-    private Task<RenameResult> ChangeAsync(
-        Func<ISqlSession, ValueTask<RenameResult>> change, CancellationToken cancellationToken) => engine.ChangeAsync(
-        change, static result => result.Change == DirectoryChange.Done ? ChangeNotice.Everything : default,
-        cancellationToken);
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Text;
+using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
 
 namespace MailCluster.Storage.Stores;
@@ -10,7 +10,7 @@ namespace MailCluster.Storage.Stores;
 /// Reads a tenant's users and aliases for a sync, and writes its steps. Both happen in short transactions, so that mail
 /// is committed in between. Each write checks again what the plan assumed, and skips a step that no longer fits.
 /// </summary>
-internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
+internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, RuleRewriter? rules = null)
 {
     /// <summary>Users, aliases and targets per transaction: a few milliseconds of work.</summary>
     internal const int BatchRows = 500;
@@ -108,7 +108,11 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
 
         return new(
             domains, users, aliases,
-            await engine.ReadAsync(session => session.UsersLeftAsync(tenant), cancellationToken).ConfigureAwait(false));
+            await engine.ReadAsync(session => session.UsersLeftAsync(tenant), cancellationToken).ConfigureAwait(false))
+        {
+            FormerNames = await engine.ReadAsync(session => FormerNames.ListAsync(session, tenant), cancellationToken)
+                .ConfigureAwait(false),
+        };
 
         ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
             engine.ReadAsync(session => session.ListAsync(sql, read, values), cancellationToken);
@@ -140,6 +144,37 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
                 : batch[0].Action == SyncAction.Rename ? ChangeNotice.Everything : new ChangeNotice(domain.Name),
             cancellationToken);
     }
+
+    /// <summary>Finds the references to the addresses that these steps rename or remove.</summary>
+    public async Task<ReferenceReport> FindReferencesAsync(
+        TenantContents tenant, IReadOnlyList<SyncStep> steps, CancellationToken cancellationToken)
+    {
+        var removed = steps.Where(static step => step.Action == SyncAction.RemoveAlias)
+            .Select(static step => step.Address)
+            .Except(steps.Where(static step => step.Action != SyncAction.RemoveAlias).Select(static one => one.Address))
+            .Except(tenant.Users.Select(static user => user.Address))
+            .GroupBy(static address => address.Domain, static address => address.LocalPart)
+            .Select(static names => AddressChange.Remove(names.Key, names) with { IsBySync = true });
+        var renamed = steps.Where(static step => step.Action == SyncAction.Rename)
+            .GroupBy(static step => (From: step.User!.Address.Domain, To: step.Address.Domain, step.Targets.IsEmpty))
+            .Select(static same => ChangeOf(same.Key.From, same.Key.To, same) with { KeepsAlias = !same.Key.IsEmpty });
+        var report = new ReferenceReport(isForHost: false) { SkipsQueue = true };
+        foreach (var change in renamed.Concat(removed))
+        {
+            _ = await new ReferenceStore(engine, rules).FindAsync(change, report, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        return report;
+    }
+
+    private static AddressChange ChangeOf(DomainRecord from, DomainRecord to, IEnumerable<SyncStep> renames) =>
+        AddressChange.Rename(from, to.Name, keepsAlias: false) with
+        {
+            LocalParts =
+                renames.ToDictionary(static one => one.User!.Address.Name, static one => one.Address.LocalPart),
+            IsBySync = true,
+        };
 
     private static string[] NamesOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.Address.Name)];
 
@@ -196,7 +231,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
     }
 
     /// <summary>The steps list the targets to change. A search for them would make a mass rename quadratic.</summary>
-    private static async ValueTask<List<SyncStep>> RenameAsync(
+    private async ValueTask<List<SyncStep>> RenameAsync(
         ISqlSession session, DomainRecord domain, List<SyncStep> batch)
     {
         var (before, done) = (batch[0].User!.Address.Domain, new List<SyncStep>());
@@ -216,8 +251,9 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
 
             foreach (var (alias, position, target) in step.References)
             {
-                _ = await session.RunAsync(
-                    Retarget, alias.Domain.Id.Value, alias.Name, position, target, step.Address.ToString())
+                var tag = target[user.LocalPart.Length..target.LastIndexOf('@')];
+                var renamed = $"{step.Address.LocalPart}{tag}@{domain.Name}";
+                _ = await session.RunAsync(Retarget, alias.Domain.Id.Value, alias.Name, position, target, renamed)
                     .ConfigureAwait(false);
             }
 
@@ -225,12 +261,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time)
             done.Add(step);
         }
 
-        var names = done.ToDictionary(static step => step.User!.Address.Name, static step => step.Address.LocalPart);
-        var pattern = (names.Count == 1 ? names.Keys.First() : "%") + "@" + DomainName.ToAscii(before.Name);
-        var change = new AddressChange(
-            domain.Tenant, before.Name, domain.Name, pattern, name => names.GetValueOrDefault(Folded.LocalPart(name)));
-        await change.RetargetRemovedAsync(session).ConfigureAwait(false);
-        _ = await change.RequeueAsync(session, changesSender: true).ConfigureAwait(false);
+        await ReferenceStore.FollowAsync(session, ChangeOf(before, domain, done), rules).ConfigureAwait(false);
         List<SyncStep> kept =
         [
             .. done.Where(static step => !step.Targets.IsEmpty)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Storage.Stores;
 
@@ -29,7 +30,11 @@ internal readonly record struct StoredTarget(HostedAddress Alias, int Position, 
 /// <param name="UsersLeft">How many more users the tenant may have.</param>
 internal sealed record TenantContents(
     IReadOnlyList<DomainRecord> Domains, IReadOnlyList<StoredUser> Users, IReadOnlyList<StoredAlias> Aliases,
-    long UsersLeft);
+    long UsersLeft)
+{
+    /// <summary>The old names of renamed domains, newest first.</summary>
+    public IReadOnlyList<NamePeriod> FormerNames { get; init; } = [];
+}
 
 /// <summary>A sync runs its steps in this order, so that an address is free before it is used again.</summary>
 internal enum SyncAction

@@ -12,10 +12,13 @@ public abstract class ConsolePage : ComponentBase
 {
     private const int RowsPerPage = 50;
 
+    private readonly List<string> _warnings = [];
+
     [Inject]
     internal Visit Visit { get; set; } = null!;
 
-    internal Caller Caller => Visit.Session?.Caller ?? throw new InvalidOperationException("Nobody is logged in.");
+    internal Caller Caller => Visit.Session?.Caller is { } caller
+        ? caller with { OnWarning = _warnings.Add } : throw new InvalidOperationException("Nobody is logged in.");
 
     internal CancellationToken Cancel => Visit.Http.RequestAborted;
 
@@ -92,7 +95,8 @@ public abstract class ConsolePage : ComponentBase
     /// <summary>Shows the refusal if there is one. Otherwise goes on to a page and shows the message there.</summary>
     /// <param name="next">The URL of that page. Default: this page.</param>
     internal PageResult Done(Refusal? refusal, string message, string? next = null) =>
-        refusal is null ? new PageResult.Redirect(next ?? Visit.Url, message) : new PageResult.Refused(refusal);
+        refusal is not null ? new PageResult.Refused(refusal) : new PageResult.Redirect(
+            next ?? Visit.Url, _warnings is [] ? message : $"{message} Warning: {string.Join(' ', _warnings)}");
 
     /// <inheritdoc cref="Done(Refusal?, string, string?)"/>
     internal PageResult Done<T>(Outcome<T> outcome, Func<T, string> message, Func<T, string>? next = null)

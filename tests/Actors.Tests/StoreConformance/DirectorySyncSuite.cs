@@ -145,6 +145,37 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
         Assert.Empty(await Engine.QueryAsync("SELECT settings FROM tenant_directory"));
     }
 
+    [Fact]
+    public async Task Grants_and_tagged_targets_follow_a_chain_of_renames_and_a_script_is_named()
+    {
+        var claim = await StartAsync();
+        await WriteAsync(claim, Add("ann"), Add("bob"));
+        await Store.Directory.AddAliasAsync("info", "example.test", ["ann+shop@example.test"], Token);
+        var alice = (await FindAsync("alice"))!.Id;
+        using var sending = new SendingStore(Sql);
+        await sending.AddGrantAsync(alice, new("ann@example.test", false), Token);
+        await sending.AddGrantAsync(alice, new("bob@example.test", false), Token);
+        await new SieveScriptStore(Sql, Time).PutAsync(
+            Actors.Sieve.SieveOwner.Of(alice.Mailbox), "own", "redirect \"bob@example.test\";"u8.ToArray(), Token);
+        SyncStep[] steps =
+        [
+            new(SyncAction.Rename, At("cat")) { User = await StoredAsync("bob") },
+            new(SyncAction.Rename, At("bob"))
+            {
+                User = await StoredAsync("ann"), References = [new(At("info"), 0, "ann+shop@example.test")],
+            },
+        ];
+
+        var report = await Syncs.FindReferencesAsync(await Syncs.ReadAsync(Tenant, Token), steps, Token);
+        await WriteAsync(claim, steps);
+
+        Assert.Equal(["\"own\" of alice@example.test"], report.Groups.Single(one => !one.Kind.Follows).Names);
+        Assert.Equal(["bob+shop@example.test"], await TargetsAsync("info"));
+        Assert.Equal(
+            ["bob@example.test", "cat@example.test"],
+            (await sending.ListGrantsAsync(alice, Token)).Select(grant => grant.Address));
+    }
+
     private async Task<SyncClaim> StartAsync()
     {
         _ = await Store.AddUserAsync();

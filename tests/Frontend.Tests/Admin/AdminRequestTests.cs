@@ -192,6 +192,30 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
             "tablet", await client.GetStringAsync(created.Headers.Location, Cancelled), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Every_route_that_changes_something_refuses_a_narrowing_parameter_that_it_does_not_have()
+    {
+        using var client = node.Client();
+        var document = await client.GetFromJsonAsync<JsonNode>("/openapi/v1.json", Cancelled);
+        foreach (var (path, method, operation, name) in
+            from path in document!["paths"]!.AsObject()
+            from operation in path.Value!.AsObject()
+            where operation.Key != "get"
+            from name in (string[])["tenant", "Domain", "user", "dryRun"]
+            select (path.Key["/admin/v1/".Length..], operation.Key.ToUpperInvariant(), operation.Value!, name))
+        {
+            var isDocumented = (operation["parameters"]?.AsArray() ?? []).Any(one => (string?)one!["in"] == "query"
+                && name.Equals((string?)one["name"], StringComparison.OrdinalIgnoreCase));
+            var type = operation["requestBody"]?["content"]?.AsObject().First().Key ?? "application/json";
+
+            var (status, detail) = await SendAsync(method, $"{path}?{name}=x", "", type);
+
+            Assert.True(
+                isDocumented != (status == 400 && detail.Contains("no query parameter", StringComparison.Ordinal)),
+                $"{method} {path}?{name}: {status} {detail}");
+        }
+    }
+
     /// <summary>Returns one copy of the document per value, with that value replaced by "?".</summary>
     private static IEnumerable<string> Variants(JsonNode? value) => (value switch
     {

@@ -19,6 +19,15 @@ internal static class ManagementRoles
         {
             Path = "tenants/{tenant}/rename",
         },
+        new("GET users/{address}/references", Who.ReadMailbox),
+        new("GET users/{address}/removal", Who.ReadAccess),
+        new("GET domains/{domain}/removal", Who.ReadAccess),
+        new("GET aliases/{address}/removal", Who.ReadAccess)
+        {
+            Path = "aliases/info@{domain}/removal",
+            Before = ["""POST aliases {"address":"info@{domain}","targets":["{address}"]}"""],
+        },
+        new("GET tenants/{name}/removal", Who.Host) { Path = "tenants/{tenant}-2/removal", Before = [SecondTenant] },
         new("GET users/{address}/sessions", Who.ReadMailbox),
         new("DELETE users/{address}/sessions", Who.ResetPassword, "user.end-sessions"),
         new("DELETE users/{address}/sessions/{id}", Who.ResetPassword, "user.end-sessions")

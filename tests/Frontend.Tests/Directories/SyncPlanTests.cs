@@ -269,6 +269,38 @@ public sealed class SyncPlanTests
         Assert.Empty(Steps());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_old_name_of_a_renamed_domain_is_read_as_the_new_one(bool keepsAlias)
+    {
+        DomainRecord old = new(new DomainId(2), Domain.Tenant, "old.test");
+        _directory.Users.Add(new("a", "cn=a", ["ann@old.test"]) { Further = ["lee@old.test"] });
+        _directory.Contacts.Add(new("cn=c", "ann@old.test") { Further = ["desk@old.test"] });
+        Stored("ann", "a");
+        Alias("lee", true, "ann@x.test");
+        Alias("desk", true, "ann@x.test");
+        _aliases.AddRange(keepsAlias ? [new StoredAlias(new(old, "*"), ["*@x.test"], false)] : []);
+        TenantContents tenant = new(keepsAlias ? [Domain, old] : [Domain], _users, _aliases, _usersLeft)
+        {
+            FormerNames = [new(Domain.Id, old.Name, default, default)],
+        };
+
+        Assert.Empty(new SyncPlan(_directory, tenant, false, false).Steps);
+        Assert.NotEmpty(new SyncPlan(_directory, tenant with { FormerNames = [] }, false, false).Steps);
+    }
+
+    [Fact]
+    public void A_rename_lists_tagged_targets_unless_they_are_aliases()
+    {
+        Entry("a", "lee");
+        Stored("ann", "a");
+        Alias("shop", false, "ann+shop@x.test");
+        Alias("news", false, "ann+news@x.test");
+        Alias("ann+news", false, "kim@far.test");
+        Assert.Equal("shop", Assert.Single(Assert.Single(Plan().Steps).References).Alias.Name);
+    }
+
     private void Entry(string key, string name, params string[] further) => _directory.Users.Add(
         new(key, $"cn={key}", [$"{name}@x.test"]) { Further = [.. further.Select(static one => $"{one}@x.test")] });
 

@@ -214,6 +214,41 @@ public abstract class RenameSuite(ManagedNode node)
         Assert.Equal([$"{d} 0 0", $"{owner} {users + 2} 0"], await TenantUsageAsync(d, owner));
     }
 
+    [Fact]
+    public async Task The_trace_under_a_former_name_belongs_to_the_tenant_that_had_the_name_then()
+    {
+        var (d, next, renamed) = (await node.AddTenantAsync(), node.NewName(), node.NewName());
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: first owner");
+        await node.OkAsync($"domain rename {d} {renamed} --no-alias");
+        await node.OkAsync($"domain add {d} --tenant {next}");
+        await node.OkAsync($"user add ann@{d}");
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: second owner");
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: second owner again");
+        var (first, second) = (await AdministratorAsync(d), await AdministratorAsync(next));
+        Assert.Equal((1, 2), (await DeliveriesAsync(first), await DeliveriesAsync(second)));
+
+        await node.OkAsync($"domain move {renamed} {next}");
+
+        Assert.Equal((0, 2), (await DeliveriesAsync(first), await DeliveriesAsync(second)));
+    }
+
+    [Fact]
+    public async Task The_origin_and_route_of_queued_mail_follow_a_move_and_a_shared_forward_keeps_its_users()
+    {
+        var (d, owner) = (await node.AddTenantAsync(), await node.AddTenantAsync());
+        var (queued, ann) = (await QueueAsync(d), (await Store.Directory.FindAccountAsync("ann", d, Cancelled))!);
+        var (old, @new) = (ann.Tenant.Value, (await AdministratorAsync(owner)).Tenant!.Value.Value);
+        await node.SqlAsync(
+            "UPDATE spool SET origin = $2, route = $3 WHERE id = $1", queued, $"1 {old} {ann.Id.Value} 4 4",
+            $"1 {old} 0 0 7,8");
+
+        await node.OkAsync($"domain move {d} {owner}");
+
+        Assert.Equal(
+            [$"1 {@new} {ann.Id.Value} 4 4 / 1 {@new} 0 0 7,8"],
+            await node.SqlAsync("SELECT origin || ' / ' || route FROM spool WHERE id = $1", queued));
+    }
+
     private async Task<Caller> AdministratorAsync(string tenant) =>
         new(Role.TenantAdministrator, (await Store.Tenants.FindAsync(tenant, Cancelled))!.Id, "test");
 

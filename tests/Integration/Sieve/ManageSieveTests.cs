@@ -136,6 +136,19 @@ public sealed class ManageSieveTests(ManageSieveNode fixture) : IClassFixture<Ma
         Ask(first, "NOOP", "OK");
     }
 
+    [Fact]
+    public void A_redirect_to_a_missing_local_address_is_stored_with_a_warning()
+    {
+        using Dialogue owner = LogIn(5, "OK");
+        string missing = "no" + Node.User(1);
+        string warning = $"OK (WARNINGS) \"{missing} has no mailbox.\"";
+
+        Ask(owner, $"CHECKSCRIPT \"redirect \\\"{Node.User(1)}\\\";\"", "OK \"Done");
+        Ask(owner, $"CHECKSCRIPT \"redirect \\\"{missing}\\\";\"", warning);
+        Ask(owner, $"PUTSCRIPT \"typo\" \"redirect \\\"{missing}\\\";\"", warning);
+        Ask(owner, "DELETESCRIPT \"typo\"", "OK");
+    }
+
     private static string Authenticate(int user) => "AUTHENTICATE \"PLAIN\" \""
         + Convert.ToBase64String(Encoding.ASCII.GetBytes($"\0{Node.User(user)}\0{Node.Password(user)}")) + "\"";
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
@@ -7,6 +8,7 @@ using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -167,8 +169,9 @@ internal sealed class ManageSieveDriver(
                     [.. (await scripts.ListAsync(owner, never)).Select(static one => (one.Name, one.IsActive))]),
                 ScriptRequest.Get get => await scripts.GetAsync(owner, get.Name, never) is { } script
                     ? new ScriptResult.Content(script.Content) : ResultOf(ScriptRules.NotFound),
-                ScriptRequest.Check check => ResultOf(scripts.Check(owner, check.Content)),
-                ScriptRequest.Put put => ResultOf(await scripts.PutAsync(owner, put.Name, put.Content, never)),
+                ScriptRequest.Check check => await WithWarningsAsync(scripts.Check(owner, check.Content), check.Content),
+                ScriptRequest.Put put =>
+                    await WithWarningsAsync(await scripts.PutAsync(owner, put.Name, put.Content, never), put.Content),
                 ScriptRequest.Activate activate => ResultOf(await scripts.ActivateAsync(owner, activate.Name, never)),
                 ScriptRequest.Delete delete => ResultOf(await scripts.DeleteAsync(owner, delete.Name, never)),
                 ScriptRequest.Rename rename =>
@@ -184,6 +187,11 @@ internal sealed class ManageSieveDriver(
             return new ScriptResult.Refused(ManageSieveReplies.TryLater, "The store is unavailable; try again later.");
         }
     }
+
+    private async Task<ScriptResult> WithWarningsAsync(SieveOutcome outcome, byte[] script) =>
+        outcome.IsDone && session.User is { } user && await services.Directory.WarnOfMissingAsync(
+            user.Tenant, ScriptAddresses.Of(SieveLevel.User, script), CancellationToken.None) is { } warning
+            ? new ScriptResult.Warned(warning) : ResultOf(outcome);
 
     private void Admit(SaslIdentity user)
     {

@@ -1,0 +1,128 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Renames;
+using MailCluster.Storage.References;
+
+namespace MailCluster.Admin.References;
+
+/// <summary>
+/// Lists what refers to a user, an alias, a domain or a tenant. A removal changes none of it, so that a restore brings
+/// everything back; it names the references instead.
+/// </summary>
+internal sealed class ReferenceOperations(
+    CallerDirectory lookup, IDirectoryStore directory, ReferenceStore store, RoutedTenants routed)
+{
+    /// <summary>A mailbox user gets only the aliases, because the rest are the settings of colleagues.</summary>
+    public Task<Outcome<UserReferencesView>> ListAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        .RunAsync<UserReferencesView>(async user =>
+        {
+            var found = !caller.May(Permission.ReadTenant) ? []
+                : await FindAsync(caller, AddressChange.Remove(user), skipsQueue: true, cancellationToken);
+            var direct = found.Where(static one => one.Kind == "alias").SelectMany(static one => one.Names);
+            return new UserReferencesView(
+                [.. (await store.ListAliasesAsync(user, cancellationToken)).Union(direct)],
+                found.FindAll(
+                    one => one.Kind != UserReferences.AdministratorKind || caller.May(Permission.ReadAccess)));
+        });
+
+    public Task<Outcome<RemovalView>> PreviewUserAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ReadAccess, address, cancellationToken).RunAsync<RemovalView>(async user =>
+            DomainContents.IsPostmaster(user.Address)
+                ? Refusal.Conflict(
+                    "The change is not possible", $"{address} can be removed only with its domain (RFC 5321 §4.5.1).")
+                : new RemovalView(
+                    user.Address, await FindAsync(caller, AddressChange.Remove(user), false, cancellationToken)));
+
+    /// <summary>Previews the removal of several users, with one search for each domain.</summary>
+    public async Task<Outcome<List<ReferenceView>>> PreviewUsersAsync(
+        Caller caller, IReadOnlyList<string> addresses, CancellationToken cancellationToken)
+    {
+        var users = caller.Require(Permission.ReadAccess)
+            ?? await lookup.FindUsersAsync(caller, addresses, cancellationToken);
+        if (users.IsRefused)
+        {
+            return users.Refusal;
+        }
+
+        var report = new ReferenceReport(caller.IsHost);
+        foreach (var names in users.Value.GroupBy(
+            static user => new DomainRecord(user.Domain, user.Tenant, user.DomainName), static user => user.LocalPart))
+        {
+            _ = await store.FindAsync(AddressChange.Remove(names.Key, names.Distinct()), report, cancellationToken);
+        }
+
+        return ReferenceView.Of(report);
+    }
+
+    public async Task<Outcome<RemovalView>> PreviewAliasAsync(
+        Caller caller, string address, bool skipsQueue, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        if (!MailAddressText.TrySplit(address, out var localPart, out var name, out _)
+            || await directory.FindAliasAsync(localPart, name, cancellationToken) is not { } alias
+            || await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("alias", address);
+        }
+
+        // The address of a user's forwarding stays in use, and a target *@domain does not mean the catch-all.
+        var isReferable = localPart != AliasRecord.CatchAll
+            && await directory.FindAccountAsync(localPart, name, cancellationToken) is null;
+        return new RemovalView(address, !isReferable ? []
+            : await FindAsync(caller, AddressChange.Remove(domain, [localPart]), skipsQueue, cancellationToken));
+    }
+
+    public Task<Outcome<RemovalView>> PreviewDomainAsync(
+        Caller caller, string name, bool skipsQueue, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadAccess, name, cancellationToken).RunAsync<RemovalView>(async domain =>
+            new RemovalView(
+                domain.Name, await FindAsync(caller, AddressChange.Remove(domain), skipsQueue, cancellationToken)));
+
+    public Task<Outcome<RemovalView>> PreviewTenantAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeHost, name, cancellationToken).RunAsync<RemovalView>(async tenant =>
+            tenant.Domains > 0
+                ? Refusal.Conflict("The tenant is not empty", $"{name} has domains; remove them first.")
+                : new RemovalView(
+                    tenant.Name,
+                    [
+                        .. routed.ReferencesTo(tenant.Name),
+                        .. ReferenceView.Of(await store.FindOwnedAsync(tenant.Id, cancellationToken)),
+                    ]));
+
+    /// <summary>Warns that aliases lead to a new user, because they may have been meant for an earlier one.</summary>
+    public async Task WarnOfInheritedAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
+            && (await store.ListAliasesAsync(user, cancellationToken)).FindAll(
+                alias => !alias.StartsWith(user.LocalPart + "@", StringComparison.OrdinalIgnoreCase)) is [_, ..] found)
+        {
+            caller.Warn($"Existing aliases lead to {user.Address}: {NameList.Write(found)}.");
+        }
+    }
+
+    private async Task<List<ReferenceView>> FindAsync(
+        Caller caller, AddressChange change, bool skipsQueue, CancellationToken cancellationToken) => ReferenceView.Of(
+        await store.FindAsync(change, new(caller.IsHost) { SkipsQueue = skipsQueue }, cancellationToken));
+}
+
+internal static class RemovalWarnings
+{
+    /// <summary>If a removal was done, warns of the references that its preview has found.</summary>
+    public static void WarnIfDone(this Outcome<RemovalView> preview, Caller caller, DirectoryChange change)
+    {
+        foreach (var note in ReferenceView.NotesOf(
+            change == DirectoryChange.Done && !preview.IsRefused ? preview.Value.References : []))
+        {
+            caller.Warn(note);
+        }
+    }
+}

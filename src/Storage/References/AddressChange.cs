@@ -1,0 +1,67 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.References;
+
+internal enum ChangeKind
+{
+    Rename,
+    Move,
+    Remove,
+}
+
+/// <summary>Replaces the addresses in a script of the console's rule editor.</summary>
+/// <param name="map">Gets an address, or "@domain". Returns its replacement, or null to leave it.</param>
+/// <returns>Null if another program or a person wrote the script.</returns>
+internal delegate string? RuleRewriter(string content, Func<string, string?> map);
+
+/// <summary>Says what happens to a domain, or to some of its addresses.</summary>
+/// <param name="Domain">The domain as it is before the change.</param>
+internal sealed record AddressChange(ChangeKind Kind, DomainRecord Domain)
+{
+    public string OldName { get; } = DomainName.ToAscii(Domain.Name);
+
+    /// <summary>The domain of the renamed addresses.</summary>
+    public string NewName { get; init; } = Domain.Name;
+
+    public TenantId NewTenant { get; init; } = Domain.Tenant;
+
+    /// <summary>The new local parts by the folded old ones. Null means the whole domain.</summary>
+    public IReadOnlyDictionary<string, string>? LocalParts { get; init; }
+
+    /// <summary>True if mail to the old addresses still arrives after a rename.</summary>
+    public bool KeepsAlias { get; init; }
+
+    /// <summary>
+    /// True for a directory sync, whose plan lists the alias targets to change. A search for them in each batch would
+    /// make a mass rename quadratic.
+    /// </summary>
+    public bool IsBySync { get; init; }
+
+    public bool IsRename => Kind == ChangeKind.Rename;
+
+    public bool IsMove => Kind == ChangeKind.Move;
+
+    public bool IsOfDomain => LocalParts is null;
+
+    public static AddressChange Rename(DomainRecord domain, string name, bool keepsAlias) =>
+        new(ChangeKind.Rename, domain) { NewName = name, KeepsAlias = keepsAlias };
+
+    public static AddressChange Rename(AccountRecord user, string localPart, string domain, bool keepsAlias) =>
+        Rename(new(user.Domain, user.Tenant, user.DomainName), domain, keepsAlias) with
+        {
+            LocalParts = new Dictionary<string, string> { [Folded.LocalPart(user.LocalPart)] = localPart },
+        };
+
+    public static AddressChange Move(DomainRecord domain, TenantId tenant) =>
+        new(ChangeKind.Move, domain) { NewTenant = tenant };
+
+    public static AddressChange Remove(DomainRecord domain) => new(ChangeKind.Remove, domain);
+
+    public static AddressChange Remove(DomainRecord domain, IEnumerable<string> localParts) =>
+        new(ChangeKind.Remove, domain) { LocalParts = localParts.ToDictionary(Folded.LocalPart) };
+
+    public static AddressChange Remove(AccountRecord user) =>
+        Remove(new(user.Domain, user.Tenant, user.DomainName), [user.LocalPart]);
+}

@@ -1,0 +1,139 @@
+using MailCluster.Shared.Text;
+
+namespace MailCluster.Storage.References;
+
+/// <summary>The settings that depend on the name or on the tenant of a domain.</summary>
+internal static class DomainReferences
+{
+    /// <summary>The domain's pools may be the old tenant's own addresses.</summary>
+    public static readonly AddressUse Pools = OfDomain(
+        $"SELECT value FROM domain_setting WHERE domain = $1 AND {SendingStore.NamesPool}",
+        static change => !change.IsMove ? null
+            : new("pool", "Source pools", "They are taken from the domain, which uses those of the new tenant."),
+        $"DELETE FROM domain_setting WHERE domain = $1 AND {SendingStore.NamesPool}");
+
+    /// <summary>A sync of the new tenant's directory would delete the aliases, as it has no entries for them.</summary>
+    public static readonly AddressUse Directory = OfDomain(
+        "SELECT local_part FROM account WHERE domain = $1 AND directory_key IS NOT NULL "
+        + "UNION ALL SELECT local_part FROM alias WHERE domain = $1 AND from_directory = 1",
+        static change => new("directory", "Users and aliases from the directory", change.Kind switch
+        {
+            ChangeKind.Rename => "A sync reads the old domain as the new one. Change the directory's addresses too.",
+            ChangeKind.Move => "They become local, and the users have no password until you set one.",
+            _ => "A sync skips their entries.",
+        }),
+        "UPDATE alias SET from_directory = 0 WHERE domain = $1 AND from_directory = 1");
+
+    public static readonly AddressUse DirectoryEntries = new(FindEntriesAsync);
+
+    public static readonly AddressUse Relay = new(FindRelayAsync);
+
+    public static readonly AddressUse Keys = new(FindKeysAsync);
+
+    public static readonly AddressUse HostSettings = new(FindHostSettingsAsync);
+
+    public static readonly AddressUse Limits = new(FindLimitsAsync);
+
+    /// <param name="find">Selects names for the domain $1.</param>
+    /// <param name="kind">Returns null if the change does not concern them.</param>
+    /// <param name="move">The statement that a move runs.</param>
+    private static AddressUse OfDomain(string find, Func<AddressChange, ReferenceKind?> kind, string move) => new(
+        async (scan, report) =>
+        {
+            if (scan.Change.IsOfDomain && kind(scan.Change) is { } concerned)
+            {
+                report.Add(concerned, await scan.TextsAsync(find, scan.Domain).ConfigureAwait(false));
+            }
+        },
+        async scan =>
+        {
+            if (scan.Change.IsMove)
+            {
+                _ = await scan.Session.RunAsync(move, scan.Domain).ConfigureAwait(false);
+            }
+        });
+
+    private static async ValueTask FindEntriesAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (scan.Change is { Kind: ChangeKind.Remove, IsBySync: false, LocalParts: { } names })
+        {
+            report.Add(
+                new("directory", "Directory entries", "A sync adds the address again while the directory has it."),
+                await scan.TextsAsync(
+                    "SELECT local_part FROM account WHERE domain = $1 AND folded = ANY ($2) "
+                    + "AND directory_key IS NOT NULL UNION ALL SELECT local_part FROM alias WHERE domain = $1 "
+                    + "AND folded = ANY ($2) AND from_directory = 1",
+                    scan.Domain, names.Keys.ToArray()).ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask FindRelayAsync(AddressScan scan, ReferenceReport report)
+    {
+        var effect = scan.Change switch
+        {
+            { IsOfDomain: false, KeepsAlias: true } => null,
+            { IsOfDomain: false } => "They get the mail for an address that no longer exists here.",
+            { IsRename: true } => "They must accept the new domain. Mail that is queued for them keeps the old one.",
+            { IsMove: true } => "They still get the mail for the domain's unknown recipients.",
+            _ => "They get no more mail.",
+        };
+        if (effect is not null)
+        {
+            // The hosts follow two words; see RelayTarget.Stored.
+            var stored = await scan.TextsAsync(
+                "SELECT value FROM domain_setting WHERE domain = $1 AND name = 'relay'", scan.Domain)
+                .ConfigureAwait(false);
+            report.Add(new("relay", "Relay hosts", effect), stored.SelectMany(static one => one.Split(' ').Skip(2)));
+        }
+    }
+
+    private static async ValueTask FindKeysAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (scan.Change is { IsOfDomain: true, IsRename: true, KeepsAlias: false })
+        {
+            report.Add(
+                new("dkim", "DKIM keys", "They are deleted with the old name."),
+                await scan.TextsAsync("SELECT selector FROM signing_key WHERE domain = $1", scan.Change.OldName)
+                    .ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask FindHostSettingsAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (report.IsForHost && scan.Change.IsOfDomain)
+        {
+            var name = scan.Change.OldName;
+            report.Add(
+                new("host-setting", "Sending settings of the host", $"They keep the name {name}."),
+                await scan.TextsAsync(
+                    "SELECT name FROM tenant_sending WHERE tenant = 0 AND name = 'arcDomain' AND value IN ($1, $2) "
+                    + "UNION ALL SELECT name FROM destination_sending WHERE destination = $1 UNION ALL "
+                    + "SELECT 'the HELO name of the pool ' || pool FROM source_address "
+                    + "WHERE '.' || lower(helo_name) LIKE $3",
+                    name, DomainName.ToUnicode(name), "%." + name).ConfigureAwait(false));
+        }
+    }
+
+    /// <summary>Compares what is inherited from the old and the new tenant, or the old and the new domain.</summary>
+    private static async ValueTask FindLimitsAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (scan.Change is not ({ IsMove: true } or { IsRename: true, IsOfDomain: false }))
+        {
+            return;
+        }
+
+        var (table, before, after) = scan.Change.IsMove ? ("tenant", scan.Tenant, scan.Change.NewTenant.Value)
+            : ("domain", scan.Domain,
+                (await scan.Session.FindDomainAsync(scan.Change.NewName).ConfigureAwait(false))?.Id.Value ?? 0);
+        var levels = await scan.Session.ListAsync(
+            $"SELECT storage_octets, CAST(retention_days AS bigint) FROM {table} WHERE id IN ($1, $2)",
+            static row => (Storage: row.NumberOrNull(0), Retention: row.NumberOrNull(1)), before, after)
+            .ConfigureAwait(false);
+        if (levels is [var one, var other])
+        {
+            ReferenceKind kind = new("limit", "Inherited limits", $"The new {table} has other values. Compare them.");
+            report.Add(kind, one.Storage == other.Storage ? [] : ["storage quota"]);
+            report.Add(kind, one.Retention == other.Retention ? [] : ["retention"]);
+        }
+    }
+}

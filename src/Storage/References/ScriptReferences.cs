@@ -1,0 +1,69 @@
+using System.Text;
+
+namespace MailCluster.Storage.References;
+
+/// <summary>The addresses in Sieve scripts. Only the rules of the console's editor are ever rewritten.</summary>
+internal static class ScriptReferences
+{
+    public static readonly AddressUse Scripts = new(FindAsync, FollowAsync);
+
+    private const string Host = "the host";
+
+    private static async ValueTask<List<Script>> ListAsync(AddressScan scan)
+    {
+        var scripts = await scan.ListOfUsersAsync("sieve_script", "mailbox", "x.tenant, x.name, x.content", null, Read)
+            .ConfigureAwait(false);
+        var shared = await scan.Session.ListAsync(
+            $"SELECT CASE WHEN tenant = 0 THEN '{Host}' ELSE 'the tenant' END, mailbox, tenant, name, content "
+            + "FROM sieve_script WHERE mailbox = 0 AND tenant IN ($1, $2)",
+            Read, scan.Tenant, scan.Change.IsMove ? scan.Tenant : 0L).ConfigureAwait(false);
+        return [.. scripts, .. shared.OfType<Script>()];
+
+        Script? Read(ISqlRow row)
+        {
+            var (holder, text) = (row.Text(0), Encoding.UTF8.GetString(row.Octets(4)));
+            if (!scan.IsMentioned(holder, text))
+            {
+                return null;
+            }
+
+            // A rule may also have the address where the editor does not replace it, such as in a reply's text.
+            var after = (scan.Change.IsRename ? scan.Rules?.Invoke(text, scan.Map) : null) ?? text;
+            return new(
+                holder, row.Number(1), row.Number(2), row.Text(3), after == text ? null : after,
+                after == text || scan.IsMentioned(holder, after));
+        }
+    }
+
+    private static async ValueTask FindAsync(AddressScan scan, ReferenceReport report)
+    {
+        var scripts = (await ListAsync(scan).ConfigureAwait(false))
+            .FindAll(script => script.Holder.Length > 0 && (report.IsForHost || script.Holder != Host));
+        var effect = scan.Change.IsMove ? "They name an address of the other tenant, and are not changed. Check them."
+            : scan.Change.KeepsAlias ? "They keep the old name. Edit them before you remove its alias."
+            : "They keep the old name, so a redirect goes to its next owner. Edit them.";
+        report.Add(
+            new("script", "Sieve filter scripts", effect), scripts.Where(static one => one.IsLeft).Select(Name));
+        report.Add(
+            new("rule", "Filter rules", "They follow the new name.", Follows: true),
+            scripts.Where(static one => one.Rewritten is not null).Select(Name));
+
+        string Name(Script script) => $"\"{script.Name}\" of {scan.NameOf(script.Holder, report)}";
+    }
+
+    private static async ValueTask FollowAsync(AddressScan scan)
+    {
+        foreach (var script in scan.Change.IsRename ? await ListAsync(scan).ConfigureAwait(false) : [])
+        {
+            if (script.Rewritten is { } text)
+            {
+                _ = await scan.Session.RunAsync(
+                    "UPDATE sieve_script SET content = $4 WHERE mailbox = $1 AND tenant = $2 AND name = $3",
+                    script.Mailbox, script.Tenant, script.Name, Encoding.UTF8.GetBytes(text)).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <param name="IsLeft">True if the script still has the address after the change.</param>
+    private sealed record Script(string Holder, long Mailbox, long Tenant, string Name, string? Rewritten, bool IsLeft);
+}

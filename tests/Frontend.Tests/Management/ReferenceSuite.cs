@@ -1,0 +1,152 @@
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
+using MailCluster.Admin.Renames;
+using MailCluster.Admin.Sieve;
+using MailCluster.Frontend.Tests.Cli;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Management;
+
+[Collection(nameof(SqliteNode))]
+public sealed class SqliteReferenceTests(SqliteNode node) : ReferenceSuite(node);
+
+[Collection(nameof(PostgresNode))]
+public sealed class PostgresReferenceTests(PostgresNode node) : ReferenceSuite(node);
+
+/// <summary>Tests that each reference to an address follows a rename, move or removal, or is named by it.</summary>
+public abstract class ReferenceSuite(ManagedNode node)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_console_rule_follows_a_rename_and_a_handwritten_script_is_only_named()
+    {
+        var (d, renamed) = (await node.AddTenantAsync(), "bücher." + node.NewName());
+        Assert.Null(await node.Service<ConsoleScripts>().ChangeRulesAsync(
+            Caller.Host, new($"ann@{d}"), "",
+            rules => rules.Add(
+                new("Bills", [new("subject", "contains", "Bill")], false, "redirect", $"bob@{d}", false, false, false)),
+            Cancelled));
+        await PutAsync(Caller.Host, d, "own", $"redirect \"BOB+x@{d}\";");
+        await PutAsync(Caller.Host, d, "similar", $"redirect \"jimbob@{d}\"; redirect \"bob@{d}.example\";");
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: Bill 1");
+
+        Has(await node.OkAsync($"user rename bob@{d} rob@{d} --no-alias"), $"scripts: \"own\" of ann@{d}. They");
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: Bill 2");
+
+        Assert.Empty(await node.DescribeAsync($"ann@{d}"));
+        Has(await node.OkAsync($"domain rename {d} {renamed}"), $"rules: \"console\" of ann@{renamed}.");
+        Has(await node.OkAsync($"sieve get ann@{renamed} console"), $"\"rob@{renamed}\"");
+        Has(await node.OkAsync($"sieve get ann@{renamed} own"), $"BOB+x@{d}");
+    }
+
+    [Fact]
+    public async Task A_blocked_user_stays_blocked_under_the_new_address_and_the_alias()
+    {
+        var d = await node.AddTenantAsync();
+        await node.OkAsync($"sender block bob@{d} --user ann@{d}");
+
+        await node.OkAsync($"user rename bob@{d} rob@{d}");
+
+        Has(await node.OkAsync($"sender list --user ann@{d}"), $"bob@{d}", $"rob@{d}");
+    }
+
+    [Fact]
+    public async Task A_move_names_what_crosses_tenants_in_both_directions()
+    {
+        var (d, stays, buyer) = (await node.AddTenantAsync(), node.NewName(), await node.AddTenantAsync());
+        await node.OkAsync($"domain add {stays} --tenant {d}");
+        await node.OkAsync($"alias add *@{d} postmaster@{stays} ann@{d}");
+        await node.OkAsync($"alias add sales@{stays} ann@{d}");
+        await node.OkAsync($"send-as add ann@{d} sales@{stays}");
+        await node.OkAsync($"admin add it@{d} --tenant {d}");
+        await PutAsync(Caller.Host, d, "own", $"redirect \"postmaster@{stays}\";");
+
+        Has(
+            await node.OkAsync($"domain move {d} {buyer}"),
+            $"Aliases: *@{d} to postmaster@{stays}, sales@{stays} to ann@{d}.", $"ann@{d} for sales@{stays}",
+            $"Administrators: it@{d}.", $"\"own\" of ann@{d}");
+    }
+
+    [Fact]
+    public async Task A_removal_names_the_aliases_that_remain_and_so_does_adding_the_address_again()
+    {
+        var (d, second) = (await node.AddTenantAsync(), node.NewName());
+        await node.OkAsync($"domain add {second} --tenant {d}");
+        await node.OkAsync($"alias add löhne@{d} ann@{d}");
+        await node.OkAsync($"alias add all@{second} löhne@{d}");
+
+        Has(await node.OkAsync($"user remove ann@{d}"), $"Warning: Aliases: löhne@{d}.");
+        Has(await node.OkAsync($"user add ann@{d}"), $"lead to ann@{d}: all@{second}, löhne@{d}.");
+        Has(await node.OkAsync($"alias remove löhne@{d} --dry-run"), $"Aliases: all@{second}.");
+        Has(await node.OkAsync($"alias remove löhne@{d}"), $"Aliases: all@{second}.");
+        Has(await node.OkAsync($"domain remove {d} --with-users"), $"Aliases: all@{second} to löhne@{d}.");
+    }
+
+    [Fact]
+    public async Task A_dry_run_is_refused_like_the_change()
+    {
+        var (d, other) = (await node.AddTenantAsync(), await node.AddTenantAsync());
+        await node.OkAsync($"tenant set {other} --max-users 3");
+
+        await node.RefusedAsync("already a user", $"user rename ann@{d} bob@{d} --dry-run");
+        await node.RefusedAsync("already exists", $"domain rename {d} {other} --dry-run");
+        await node.RefusedAsync("already exists", $"tenant rename {d} {other} --dry-run");
+        await node.RefusedAsync("user limit", $"domain move {d} {other} --dry-run");
+        await node.RefusedAsync("only with its domain", $"user remove postmaster@{d} --dry-run");
+        await node.RefusedAsync("has domains", $"tenant remove {d} --dry-run");
+    }
+
+    [Fact]
+    public async Task Only_the_host_sees_other_tenants_and_a_user_sees_only_aliases()
+    {
+        var (d, second, other) = (await node.AddTenantAsync(), node.NewName(), await node.AddTenantAsync());
+        await node.OkAsync($"domain add {second} --tenant {d}");
+        await node.OkAsync($"alias add *@{second} *@{d}");
+        await node.OkAsync($"alias add info@{d} ann@{d}");
+        await node.OkAsync($"alias add info@{other} ann@{d}");
+        await node.OkAsync($"user forward bob@{d} ann@{d}");
+        var ann = await AnnAsync(d);
+
+        var own = (await node.Service<ReferenceOperations>().ListAsync(ann, ann.Name, Cancelled)).Value!;
+        var preview = await node.Service<RenameOperations>().RenameUserAsync(
+            new(Role.TenantAdministrator, ann.Tenant, "it"), ann.Name, new($"lee@{d}", false, true), Cancelled);
+
+        Assert.Equivalent((string[])[$"ann@{second}", $"info@{d}", $"info@{second}"], own.Aliases, strict: true);
+        Assert.Empty(own.References);
+        Assert.Equal([$"info@{d}", $"bob@{d}"], preview.Value!.References!.SelectMany(one => one.Names));
+        Has(await node.OkAsync($"user show ann@{d}"), $"info@{d}", $"bob@{d}", $"info@{other}");
+        Has(await node.OkAsync($"domain remove {d} --with-users --dry-run"), $"other tenants: info@{other}.");
+    }
+
+    [Fact]
+    public async Task A_missing_address_gets_a_warning_unless_it_is_in_another_tenant()
+    {
+        var (d, other) = (await node.AddTenantAsync(), await node.AddTenantAsync());
+        List<string> warnings = [];
+        var ann = await AnnAsync(d) with { OnWarning = warnings.Add };
+        string[] targets = [$"typo@{d}", $"bob+tag@{d}", $"typo@{other}"];
+
+        await PutAsync(ann, d, "own", $"if true {{ {string.Concat(targets.Select(to => $"redirect \"{to}\";"))} }}");
+        var forwarding = await node.Service<ForwardingOperations>().SetAsync(ann, ann.Name, new(targets), Cancelled);
+
+        Assert.Equal([$"typo@{d} has no mailbox."], warnings);
+        Assert.Equal([$"typo@{d} has no mailbox"], forwarding.Value!.Warnings);
+        Has(await node.OkAsync($"send-as add ann@{d} typo@{d}"), $"Warning: typo@{d} has no mailbox.");
+        Has(await node.OkAsync($"sender allow typo@{d} {d} --tenant {d}"), $"Warning: typo@{d} has no mailbox.");
+    }
+
+    private static void Has(string output, params string[] parts) =>
+        Assert.All(parts, part => Assert.True(output.Contains(part, StringComparison.Ordinal), output));
+
+    private async Task PutAsync(Caller caller, string domain, string name, string script) => Assert.Null(
+        await node.Service<SieveOperations>()
+            .PutAsync(caller, new($"ann@{domain}"), name, new(script), null, Cancelled));
+
+    private async Task<Caller> AnnAsync(string domain)
+    {
+        var ann = (await node.Running.Node.Store.Directory.FindAccountAsync("ann", domain, Cancelled))!;
+        return new(Role.User, ann.Tenant, ann.Address) { Account = ann.Id };
+    }
+}
