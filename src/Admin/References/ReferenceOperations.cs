@@ -22,10 +22,8 @@ internal sealed class ReferenceOperations(
             var found = !caller.May(Permission.ReadTenant) ? []
                 : await FindAsync(caller, AddressChange.Remove(user), skipsQueue: true, cancellationToken);
             var direct = found.Where(static one => one.Kind == "alias").SelectMany(static one => one.Names);
-            return new UserReferencesView(
-                [.. (await store.ListAliasesAsync(user, cancellationToken)).Union(direct)],
-                found.FindAll(
-                    one => one.Kind != UserReferences.AdministratorKind || caller.May(Permission.ReadAccess)));
+            var aliases = await store.ListAliasesAsync(user, cancellationToken);
+            return new UserReferencesView([.. aliases.Union(direct)], found);
         });
 
     public Task<Outcome<RemovalView>> PreviewUserAsync(
@@ -82,7 +80,7 @@ internal sealed class ReferenceOperations(
 
     public Task<Outcome<RemovalView>> PreviewDomainAsync(
         Caller caller, string name, bool skipsQueue, CancellationToken cancellationToken) =>
-        lookup.Domain(caller, Permission.ReadAccess, name, cancellationToken).RunAsync<RemovalView>(async domain =>
+        lookup.Domain(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<RemovalView>(async domain =>
             new RemovalView(
                 domain.Name, await FindAsync(caller, AddressChange.Remove(domain), skipsQueue, cancellationToken)));
 
@@ -111,7 +109,8 @@ internal sealed class ReferenceOperations(
 
     private async Task<List<ReferenceView>> FindAsync(
         Caller caller, AddressChange change, bool skipsQueue, CancellationToken cancellationToken) => ReferenceView.Of(
-        await store.FindAsync(change, new(caller.IsHost) { SkipsQueue = skipsQueue }, cancellationToken));
+        await store.FindAsync(change, new(caller.IsHost) { SkipsQueue = skipsQueue }, cancellationToken))
+        .FindAll(one => one.Kind != UserReferences.AdministratorKind || caller.May(Permission.ReadAccess));
 }
 
 internal static class RemovalWarnings

@@ -140,11 +140,12 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
-        var preview = await references.PreviewUserAsync(caller, address, cancellationToken);
+        var preview = caller.OnWarning is null ? null
+            : await references.PreviewUserAsync(caller, address, cancellationToken);
         using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
             .Set("address", address, null);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
-        preview.WarnIfDone(caller, change);
+        preview?.WarnIfDone(caller, change);
         if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
             && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
         {

@@ -21,7 +21,7 @@ internal static class ManagementRoles
         },
         new("GET users/{address}/references", Who.ReadMailbox),
         new("GET users/{address}/removal", Who.ReadAccess),
-        new("GET domains/{domain}/removal", Who.ReadAccess),
+        new("GET domains/{domain}/removal", Who.ReadTenant),
         new("GET aliases/{address}/removal", Who.ReadAccess)
         {
             Path = "aliases/info@{domain}/removal",
