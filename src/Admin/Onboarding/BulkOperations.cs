@@ -1,10 +1,12 @@
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
 using MailCluster.Admin.Users;
 
 namespace MailCluster.Admin.Onboarding;
 
 /// <summary>Runs one operation for several users. Each has its own commit and audit entry.</summary>
-internal sealed class BulkOperations(CallerDirectory lookup, UserOperations users, AccessOperations access)
+internal sealed class BulkOperations(
+    CallerDirectory lookup, UserOperations users, AccessOperations access, ReferenceOperations references)
 {
     /// <summary>An unknown user refuses the whole request. Any other refusal skips only its user.</summary>
     public async Task<Outcome<BulkView>> RunAsync(
@@ -14,7 +16,8 @@ internal sealed class BulkOperations(CallerDirectory lookup, UserOperations user
         {
             "suspend" => user => users.SuspendAsync(caller, user, isSuspended: true, cancellationToken),
             "resume" => user => users.SuspendAsync(caller, user, isSuspended: false, cancellationToken),
-            "remove" => user => users.RemoveAsync(caller, user, forGood: false, cancellationToken),
+            "remove" => user =>
+                users.RemoveAsync(caller with { OnWarning = null }, user, forGood: false, cancellationToken),
             "require-change" => user => access.RequireChangeAsync(caller, user, cancellationToken),
             "revoke-invitation" => user => access.RevokeInvitationAsync(caller, user, cancellationToken),
             _ => null,
@@ -28,6 +31,14 @@ internal sealed class BulkOperations(CallerDirectory lookup, UserOperations user
         if (found.IsRefused)
         {
             return found.Refusal;
+        }
+
+        // One search for all users replaces the one that each removal would make for its warnings.
+        var left = request.Action == "remove"
+            ? (await references.PreviewUsersAsync(caller, request.Users, cancellationToken)).Value : null;
+        foreach (var note in ReferenceView.NotesOf(left ?? []))
+        {
+            caller.Warn(note);
         }
 
         var (changed, skipped) = (new List<string>(), new List<SkippedUser>());

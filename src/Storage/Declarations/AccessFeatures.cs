@@ -1,3 +1,4 @@
+using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
@@ -25,7 +26,10 @@ internal static class AccessFeatures
                 [
                     Generated("id", AdministratorStore.NewId), Text("folded").Key(), Text("name"), TenantRole(),
                     .. ScramKeys(), Time("created"),
-                ]) with { RowsMax = AdministratorStore.PerTenantMax }),
+                ]) with { RowsMax = AdministratorStore.PerTenantMax })
+        {
+            References = [UserReferences.Administrators],
+        },
         new(
             "API tokens",
             OfTenant("api_token").Copied(

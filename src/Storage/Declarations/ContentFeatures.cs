@@ -1,3 +1,4 @@
+using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
@@ -66,8 +67,14 @@ internal static class ContentFeatures
                 + "data"),
             OfUser("collection_tombstone", "collection").Transient(SyncState),
             OfUser("collection", "id").InFiles(
-                Collections, "id kind name version floor items octets tombstones properties")),
-        new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it")),
+                Collections, "id kind name version floor items octets tombstones properties"))
+        {
+            References = [UserReferences.Meetings],
+        },
+        new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it"))
+        {
+            References = [QueueReferences.Outbound],
+        },
 
         // An entry is deleted with its spool row when it expires. Erasing its user makes it expire.
         new("quarantined mail", OfUser("quarantine", null).LeftOut("release what is wanted before the export")),
@@ -81,7 +88,11 @@ internal static class ContentFeatures
         new("audit log", OfUser("audit", null, owner: "account").LeftOut("it records the changes on this server")),
         new(
             "message trace",
+            OfDomain("former_name", "name").Transient("it records the renames on this server"),
             new DeclaredTable("trace_block", OwnerKind.Domain, "keys", null)
-                .LeftOut("it records the deliveries of this server")),
+                .LeftOut("it records the deliveries of this server"))
+        {
+            References = [FormerNames.Use],
+        },
     ];
 }

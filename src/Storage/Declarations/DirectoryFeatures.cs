@@ -1,4 +1,5 @@
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
@@ -19,11 +20,17 @@ internal static class DirectoryFeatures
             new DeclaredTable("domain", OwnerKind.Domain, "id", null).InFiles(Users, "tenant name folded owned_since"),
             OfUser("account", null, owner: "id").InFiles(
                 Users,
-                "tenant domain local_part folded suspended removed removed_from removed_forwarding restored_from")),
+                "tenant domain local_part folded suspended removed removed_from removed_forwarding restored_from"))
+        {
+            References = [TenantReferences.LeftBehind],
+        },
         new(
             "aliases and forwarding",
             OfDomain("alias_target", "folded").InFiles(Aliases, "folded position target") with { IsAddress = true },
-            OfDomain("alias", "folded").InFiles(Aliases, "folded local_part") with { IsAddress = true }),
+            OfDomain("alias", "folded").InFiles(Aliases, "folded local_part") with { IsAddress = true })
+        {
+            References = [AliasReferences.Targets, AliasReferences.OfOtherTenants],
+        },
         new(
             "terms set by the host",
             OwnRow(
@@ -39,7 +46,10 @@ internal static class DirectoryFeatures
             "name",
             OwnRow(OwnerKind.User, Authority.Tenant, Text("display_name").OrNull(), Text("folded_name").OrNull())
                 with { IsIndivisible = true }),
-        new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User)),
+        new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User))
+        {
+            References = [DomainReferences.Limits],
+        },
 
         // A proof that the tenant chose could be one that the domain's real owner has published.
         new(
@@ -55,13 +65,19 @@ internal static class DirectoryFeatures
                 static row => row["name"] is "dkim_algorithms" or "dkim_rotation_days" or "mta_sts_mode"
                     ? Authority.Tenant
                     : Authority.Trusted,
-                Text("name").Key(), Text("value", 65_536), Time("due").OrNull())),
+                Text("name").Key(), Text("value", 65_536), Time("due").OrNull()))
+        {
+            References = [DomainReferences.Relay, DomainReferences.Pools],
+        },
         new(
             "DKIM keys",
             OfDomain("signing_key", "selector").Copied(
                 Authority.Trusted, Text("selector").Key(), Text("algorithm"), Encrypted(SecretColumns.DkimKey),
                 Time("made"), Flag("is_active"), Time("activated").OrNull())
-                with { IsByName = true, RowsMax = SigningKeyStore.KeysPerDomain }),
+                with { IsByName = true, RowsMax = SigningKeyStore.KeysPerDomain })
+        {
+            References = [DomainReferences.Keys],
+        },
         new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
             "TLS certificates",
@@ -80,7 +96,10 @@ internal static class DirectoryFeatures
                 Authority.Trusted, Text("folded").Key(), Flag("from_directory").Or(0), Flag("from_group").Or(0)),
             OwnRow(
                 OwnerKind.User, Authority.Trusted, Text("directory_key", 4096).OrNull(),
-                Flag("directory_suspended").Or(0), Flag("directory_no_login").Or(0))),
+                Flag("directory_suspended").Or(0), Flag("directory_no_login").Or(0)))
+        {
+            References = [DomainReferences.Directory, DomainReferences.DirectoryEntries],
+        },
     ];
 
     /// <summary>A limit can exceed the inherited one, and a retention time deletes mail.</summary>

@@ -1,8 +1,10 @@
+using MailCluster.Storage.References;
+
 namespace MailCluster.Storage.Declarations;
 
 /// <summary>Declares what one feature stores for a user, a domain or a tenant, and where it names an address.</summary>
 /// <param name="Name">What reports call it, such as "sender list".</param>
 internal sealed record Feature(string Name, params DeclaredTable[] Tables)
 {
-    public IReadOnlyList<AddressReference> References { get; init; } = [];
+    public IReadOnlyList<AddressUse> References { get; init; } = [];
 }

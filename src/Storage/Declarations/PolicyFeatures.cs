@@ -1,4 +1,5 @@
 using MailCluster.Actors.Sending;
+using MailCluster.Storage.References;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 
@@ -17,13 +18,22 @@ internal static class PolicyFeatures
             OfUser("auto_replied", "sender").Transient(Expires),
             OfUser("auto_reply", "mailbox").Copied(
                 Authority.Tenant, Text("subject"), Text("text", 65_536), Time("starts"), Time("ends"),
-                Time("paused_ends").OrNull(), Text("time_zone").OrNull())),
-        new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender"))),
+                Time("paused_ends").OrNull(), Text("time_zone").OrNull()))
+        {
+            References = [UserReferences.Replies],
+        },
+        new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender")))
+        {
+            References = [ListReferences.UserSenders, ListReferences.TenantSenders],
+        },
         new(
             "filters",
             OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content"),
             OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content"),
-            OfUser("sieve_mark", "hash").Transient(Expires)),
+            OfUser("sieve_mark", "hash").Transient(Expires))
+        {
+            References = [ScriptReferences.Scripts],
+        },
         new("subjects in the trace", OfTenant("tenant_trace").Copied(Authority.Tenant)),
         new(
             "quarantine",
@@ -33,7 +43,10 @@ internal static class PolicyFeatures
             "sending settings",
             OfUser("sent_recipients", "hour", owner: "account").Transient(Expires),
             Sending(OfUser("account_sending", "name", owner: "account")),
-            Sending(OfTenant("tenant_sending"))),
+            Sending(OfTenant("tenant_sending")))
+        {
+            References = [DomainReferences.HostSettings],
+        },
 
         // Any other grant has an effect only while its domain belongs to the user's tenant.
         new(
@@ -41,7 +54,10 @@ internal static class PolicyFeatures
             OfUser("send_as", "address", owner: "account").Copied(
                 static row => row["is_external"] == "0" ? Authority.Tenant : Authority.Trusted,
                 Text("address").Key() with { IsAddress = true }, Flag("is_external"))
-                with { RowsMax = SendingStore.GrantsPerUserMax }),
+                with { RowsMax = SendingStore.GrantsPerUserMax })
+        {
+            References = [ListReferences.Grants],
+        },
     ];
 
     private static DeclaredTable Senders(DeclaredTable table) =>

@@ -28,9 +28,10 @@ internal sealed class ReferenceReport(bool isForHost)
     /// <summary>The outbound queue entries that follow.</summary>
     public int Queued { get; set; }
 
-    /// <summary>The kinds that need attention come first.</summary>
+    /// <summary>The kinds that need attention come first, and among them those that misdirect mail.</summary>
     public IEnumerable<(ReferenceKind Kind, List<string> Names, int Count)> Groups => _groups
         .OrderBy(static group => group.Key.Follows)
+        .ThenBy(static group => group.Key.Kind is not ("alias" or "forwarding" or "script"))
         .Select(static group => (group.Key, group.Value.Names, group.Value.Count));
 
     public void Add(ReferenceKind kind, IEnumerable<string> names)

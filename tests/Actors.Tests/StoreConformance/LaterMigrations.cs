@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoFormerNames +
         UndoSubjectsAndMx +
         UndoPeople +
         UndoRecovery +
@@ -48,6 +49,8 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    private const string UndoFormerNames = "DROP TABLE former_name; ";
 
     private const string UndoRecovery = "DROP TABLE body_walk; DROP TABLE IF EXISTS store_rollback; ";
 
