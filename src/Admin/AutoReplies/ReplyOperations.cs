@@ -53,7 +53,7 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
     public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         caller.Require(Permission.ChangeMailbox) ?? await ChangeAsync(caller, address, null, cancellationToken);
 
-    private static Refusal? Check(ReplyView reply)
+    public static Refusal? Check(ReplyView reply)
     {
         if (string.IsNullOrWhiteSpace(reply.Text) || Encoding.UTF8.GetByteCount(reply.Text) > TextOctetsMax
             || reply.Text.Any(static character => char.IsControl(character) && character is not ('\r' or '\n' or '\t')))

@@ -141,6 +141,11 @@ internal sealed class AdminClient : IDisposable
         new HttpRequestMessage(HttpMethod.Get, Url(query.ToString())), RequestTimeout, cancellationToken,
         isStreamed: true);
 
+    public Task<HttpResponseMessage> DownloadAsync<T>(
+        string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken) => SendAsync(
+        new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = JsonContent.Create(body, type) }, RequestTimeout,
+        cancellationToken, isStreamed: true);
+
     private static async Task<T> ReadAsync<T>(
         HttpResponseMessage answer, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {

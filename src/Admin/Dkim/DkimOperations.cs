@@ -92,7 +92,7 @@ internal sealed class DkimOperations(
         known.Equals(name, StringComparison.OrdinalIgnoreCase)
         || known.Equals($"{name}-sha256", StringComparison.OrdinalIgnoreCase));
 
-    private static Refusal? Check(DkimSettings request) =>
+    public static Refusal? Check(DkimSettings request) =>
         request.Algorithms is { } named && (named.Count == 0 || named.Any(static name => AlgorithmOf(name) is null))
             ? Refusal.Invalid("The list of algorithms", "Choose rsa-sha256, ed25519-sha256 or both.")
         : request.RotationDays is < RotationDaysMin or > RotationDaysMax

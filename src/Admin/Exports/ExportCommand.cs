@@ -19,8 +19,8 @@ internal static class ExportCommand
 
     private static Command Tenant(Terminal terminal, AdminTarget target)
     {
-        var command = new Command("tenant", "Exports the users, aliases and mailboxes of a tenant");
-        command.SetExamples("export tenant 'Example Ltd' /backup/example --with-passwords");
+        var command = new Command("tenant", "Exports the users, aliases, mailboxes and settings of a tenant");
+        command.SetExamples("export tenant 'Example Ltd' /backup/example --with-secrets");
         return Complete(command, new("tenant") { Description = "The tenant's name" }, "tenants", terminal, target);
     }
 
@@ -39,48 +39,99 @@ internal static class ExportCommand
             Description = "Includes the password hashes in users.csv, so that users keep their passwords",
         };
         var json = new Option<bool>("--json") { Description = "Prints the result as JSON, without progress" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be exported, and writes nothing" };
+        var secrets = new PassphraseOptions();
         command.Add(name);
         command.Add(path);
-        Array.ForEach<Option>([format, passwords, json], command.Add);
+        secrets.AddTo(command);
+        Array.ForEach<Option>([format, passwords, dryRun, json], command.Add);
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var query = new UrlQuery($"{collection}/{AdminClient.Escape(arguments.GetRequiredValue(name))}/export")
-                .Add("format", arguments.GetValue(format))
-                .Add("passwords", arguments.GetValue(passwords) ? "true" : null);
+            var route = $"{collection}/{AdminClient.Escape(arguments.GetRequiredValue(name))}/export";
+            var (form, hasPasswords) = (arguments.GetValue(format), arguments.GetValue(passwords));
+            if (arguments.GetValue(dryRun))
+            {
+                Show(
+                    terminal,
+                    await client.GetAsync($"{route}/preview", ExportJson.Default.ExportPreview, cancellationToken),
+                    secrets.AreGiven(arguments), arguments.GetValue(json));
+                return;
+            }
+
+            var query = new UrlQuery(route).Add("format", form).Add("passwords", hasPasswords ? "true" : null);
             var (root, summary) = await DownloadAsync(
-                client, query, arguments.GetRequiredValue(path), terminal, arguments.GetValue(json), cancellationToken);
+                () => secrets.Read(arguments, terminal, isNew: true) is { } passphrase
+                    ? client.DownloadAsync(
+                        route, new(passphrase, form, hasPasswords), ExportJson.Default.SecretExportRequest,
+                        cancellationToken)
+                    : client.DownloadAsync(query, cancellationToken),
+                arguments.GetRequiredValue(path), terminal, arguments.GetValue(json), cancellationToken);
             if (arguments.GetValue(json))
             {
                 terminal.Json(summary, ExportJson.Default.ExportSummary);
                 return;
             }
 
-            terminal.Line(string.Create(
-                CultureInfo.InvariantCulture,
-                $"Exported {summary.Mailboxes:N0} mailboxes with {summary.Messages:N0} messages "
-                + $"({summary.Octets:N0} bytes) to {root}."));
-            if (summary.Lost > 0)
-            {
-                terminal.Line(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"Warning: {summary.Lost:N0} of the messages are lost, and a notice was exported for each. "
-                    + $"\"mailcluster store audit\" lists them."));
-            }
-            if (!arguments.GetValue(passwords))
+            Show(terminal, summary, root);
+            if (!hasPasswords && summary.Salt is null)
             {
                 terminal.Line($"{ExportNames.Users} has no passwords; --with-passwords includes their hashes.");
             }
         });
     }
 
+    private static void Show(Terminal terminal, ExportPreview preview, bool hasSecrets, bool isJson)
+    {
+        if (isJson)
+        {
+            terminal.Json(preview, ExportJson.Default.ExportPreview);
+            return;
+        }
+
+        terminal.Line(string.Create(
+            CultureInfo.InvariantCulture,
+            $"Would export {preview.Mailboxes:N0} mailboxes with {preview.Messages:N0} messages "
+            + $"({preview.Octets:N0} bytes). Nothing was written."));
+        terminal.Line($"Included: {string.Join(", ", preview.Included.Union(hasSecrets ? preview.Secrets : []))}.");
+        ShowLeftOut(
+            terminal,
+            hasSecrets ? preview.LeftOut : [.. preview.LeftOut, ExportContents.WithoutSecrets(preview.Secrets)]);
+    }
+
+    private static void Show(Terminal terminal, ExportSummary summary, string root)
+    {
+        terminal.Line(string.Create(
+            CultureInfo.InvariantCulture,
+            $"Exported {summary.Mailboxes:N0} mailboxes with {summary.Messages:N0} messages "
+            + $"({summary.Octets:N0} bytes) to {root}."));
+        if (summary.Lost > 0)
+        {
+            terminal.Line(string.Create(
+                CultureInfo.InvariantCulture,
+                $"Warning: {summary.Lost:N0} of the messages are lost, and a notice was exported for each. "
+                + $"\"mailcluster store audit\" lists them."));
+        }
+
+        ShowLeftOut(terminal, summary.LeftOut ?? ["settings: the node has an older version"]);
+    }
+
+    private static void ShowLeftOut(Terminal terminal, IReadOnlyList<string> lines)
+    {
+        terminal.Line("Not exported:");
+        foreach (var line in lines)
+        {
+            terminal.Line($"  {line}");
+        }
+    }
+
     private static async Task<(string Root, ExportSummary Summary)> DownloadAsync(
-        AdminClient client, UrlQuery query, string path, Terminal terminal, bool isQuiet,
+        Func<Task<HttpResponseMessage>> request, string path, Terminal terminal, bool isQuiet,
         CancellationToken cancellationToken)
     {
         try
         {
             var directory = new ExportDirectory(path);
-            using var answer = await client.DownloadAsync(query, cancellationToken);
+            using var answer = await request();
             var total = answer.Headers.TryGetValues(ExportResult.SizeHeader, out var sizes)
                 && long.TryParse(sizes.First(), CultureInfo.InvariantCulture, out var size) ? size : 0;
             await using var archive = await answer.Content.ReadAsStreamAsync(cancellationToken);

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Admin.Exports;
 
@@ -8,6 +9,38 @@ internal readonly record struct ExportRequest(
     [property: Description("maildir or mbox. Default: maildir")] string? Format,
     [property: Description("Includes the password hashes in users.csv. Only for administrators of the host")]
     bool? Passwords);
+
+internal sealed record SecretExportRequest(
+    [property: Description("Encrypts the secrets. At least 12 characters")] string Passphrase,
+    [property: Description("maildir or mbox. Default: maildir")] string? Format = null,
+    [property: Description("Also writes the password hashes into users.csv, unencrypted")] bool Passwords = false)
+{
+    internal ExportRequest Options => new(Format, Passwords);
+}
+
+internal sealed record ExportPreview(
+    long Mailboxes,
+    long Messages,
+    [property: Description("The stored size of the messages")] long Octets,
+    [property: Description("The features whose data an export has")] IReadOnlyList<string> Included,
+    [property: Description("The features whose secrets need a passphrase")] IReadOnlyList<string> Secrets,
+    [property: Description("What no export has, with the reasons")] IReadOnlyList<string> LeftOut);
+
+internal sealed record SettingsImport(
+    [property: Description("The content of one file in the export's directory \"settings\"")]
+    IReadOnlyList<SettingsEntry> Entries,
+    [property: Description("The export's domains. A tenant that has others does not get the tenant's settings")]
+    IReadOnlyList<string> Domains,
+    [property: Description("Also imports secrets and whatever grants something. Only for the host")]
+    bool Trust = false,
+    bool DryRun = false)
+{
+    public const int OctetsMax = 32 * 1024 * 1024;
+}
+
+internal sealed record SettingsImportView(
+    [property: Description("The settings that were added, and those with the problem that kept them out")]
+    IReadOnlyList<SettingNote> Notes);
 
 /// <summary>The content of export.json. It is the last file of an export, and shows that the export is whole.</summary>
 /// <param name="Octets">The stored size of the messages.</param>
@@ -18,9 +51,24 @@ internal sealed record ExportSummary(string Format, DateTimeOffset Started, long
 
     /// <summary>How many of the messages are only a notice, because their content is lost.</summary>
     public long Lost { get; init; }
+
+    /// <summary>Null in an export of version 0.6.0, which has no settings.</summary>
+    public string? Tenant { get; init; }
+
+    public int SettingsParts { get; init; }
+
+    /// <summary>The salt of the <see cref="ExportKey"/> in Base64, or null if the export has no secrets.</summary>
+    public string? Salt { get; init; }
+
+    public IReadOnlyList<string>? LeftOut { get; init; }
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ExportSummary))]
+[JsonSerializable(typeof(ExportPreview))]
+[JsonSerializable(typeof(SecretExportRequest))]
+[JsonSerializable(typeof(SettingsImport))]
+[JsonSerializable(typeof(SettingsImportView))]
+[JsonSerializable(typeof(List<SettingsEntry>))]
 [JsonSerializable(typeof(Stream))]
 internal sealed partial class ExportJson : JsonSerializerContext;

@@ -31,6 +31,10 @@ internal static class ExportNames
         $"{Mail}/{DomainName.ToAscii(domain)}/"
         + localPart.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 
+    public static string OfSettings(int part) => FormattableString.Invariant($"settings/{part}.json");
+
+    public static string OfSecrets(int part) => FormattableString.Invariant($"secrets/{part}.bin");
+
     public static string OfCollections(string localPart, string domain) =>
         Collections + OfMailbox(localPart, domain)[Mail.Length..];
 

@@ -1,7 +1,9 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Admin.Exports;
 
@@ -11,14 +13,25 @@ namespace MailCluster.Admin.Exports;
 /// </summary>
 internal sealed class ExportOperations(
     CallerDirectory lookup, IMailStore store, ExportStore exports, ICollectionStore collections, AuditLog auditLog,
-    ISieveScripts scripts, TimeProvider time)
+    ISieveScripts scripts, SettingsStore settings, TimeProvider time)
 {
     private readonly ExportSlots _slots = new();
 
+    public Task<Outcome<ExportPreview>> PreviewMailboxAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken).RunAsync<ExportPreview>(
+            async user => await PreviewAsync(user.Tenant, user.Id, cancellationToken));
+
+    public Task<Outcome<ExportPreview>> PreviewTenantAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync<ExportPreview>(
+            async tenant => await PreviewAsync(tenant.Id, null, cancellationToken));
+
+    /// <param name="passphrase">Encrypts the secrets. If null, they are left out.</param>
     public async Task<Outcome<MailExport>> OfMailboxAsync(
-        Caller caller, string address, ExportRequest request, CancellationToken cancellationToken)
+        Caller caller, string address, ExportRequest request, string? passphrase, CancellationToken cancellationToken)
     {
-        if ((caller.Require(Permission.ChangeMailbox) ?? Check(caller, request)) is { } refusal)
+        if ((caller.Require(Permission.ChangeMailbox) ?? Check(caller, request, passphrase)) is { } refusal)
         {
             return refusal;
         }
@@ -30,20 +43,22 @@ internal sealed class ExportOperations(
         }
 
         var plan = new ExportPlan(
-            tenant.Name, [new(user.Domain, user.Tenant, user.DomainName)], user, FormatOf(request),
-            request.Passwords == true, await store.Quotas.UsedOctetsAsync(user.Id.Mailbox, cancellationToken));
+            tenant, [new(user.Domain, user.Tenant, user.DomainName)], user, FormatOf(request),
+            request.Passwords == true, await store.Quotas.UsedOctetsAsync(user.Id.Mailbox, cancellationToken),
+            passphrase);
         using var audit = caller.Audit("mailbox.export", user);
         return await StartAsync(caller, plan, audit, cancellationToken);
     }
 
     public Task<Outcome<MailExport>> OfTenantAsync(
-        Caller caller, string name, ExportRequest request, CancellationToken cancellationToken) =>
-        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).Validate(() => Check(caller, request))
-        .RunAsync<MailExport>(async tenant =>
+        Caller caller, string name, ExportRequest request, string? passphrase, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken)
+        .Validate(() => Check(caller, request, passphrase)).RunAsync<MailExport>(async tenant =>
         {
             var plan = new ExportPlan(
-                tenant.Name, await exports.ListDomainsAsync(tenant.Id, cancellationToken), null, FormatOf(request),
-                request.Passwords == true, await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken));
+                new(tenant.Id, tenant.Name), await exports.ListDomainsAsync(tenant.Id, cancellationToken), null,
+                FormatOf(request), request.Passwords == true,
+                await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken), passphrase);
             using var audit = caller.Audit("tenant.export", tenant.Id, tenant.Name);
             return await StartAsync(caller, plan, audit, cancellationToken);
         });
@@ -52,10 +67,22 @@ internal sealed class ExportOperations(
         request.Format?.ToLowerInvariant() ?? ExportSummary.Maildir;
 
     /// <summary>A hash can be cracked, and the password may be used elsewhere, so only the host gets hashes.</summary>
-    private static Refusal? Check(Caller caller, ExportRequest request) =>
+    private static Refusal? Check(Caller caller, ExportRequest request, string? passphrase) =>
         FormatOf(request) is not (ExportSummary.Maildir or ExportSummary.Mbox)
             ? Refusal.Invalid("\"format\"", "Use maildir or mbox.")
-            : request.Passwords == true ? caller.Require(Permission.ChangeHost) : null;
+        : passphrase is not null && !ExportKey.IsValid(passphrase) ? Refusal.Invalid(
+            "The passphrase",
+            $"Use {ExportKey.PassphraseLengthMin} to {ExportKey.PassphraseLengthMax} characters on one line.")
+        : request.Passwords == true || passphrase is not null ? caller.Require(Permission.ChangeHost) : null;
+
+    private async Task<ExportPreview> PreviewAsync(
+        TenantId tenant, AccountId? user, CancellationToken cancellationToken)
+    {
+        var (mailboxes, messages, octets) = await exports.CountAsync(tenant, user, cancellationToken);
+        return new(
+            mailboxes, messages, octets, ExportContents.Included(user is null), ExportContents.Secrets(user is null),
+            ExportContents.LeftOut(user is null));
+    }
 
     private async Task<Outcome<MailExport>> StartAsync(
         Caller caller, ExportPlan plan, AuditScope audit, CancellationToken cancellationToken)
@@ -66,11 +93,14 @@ internal sealed class ExportOperations(
         }
 
         var export = new MailExport(
-            plan, store, exports, collections, scripts, time.GetUtcNow(), () => _slots.Release(caller.Tenant));
+            plan, store, exports, collections, scripts, settings, time.GetUtcNow(),
+            () => _slots.Release(caller.Tenant));
         try
         {
             await auditLog.RecordAsync(
-                audit.Set("format", null, plan.Format).Set("passwords", null, plan.HasPasswords), cancellationToken);
+                audit.Set("format", null, plan.Format).Set("passwords", null, plan.HasPasswords)
+                    .Set("secrets", null, plan.Passphrase is not null),
+                cancellationToken);
             return export;
         }
         catch

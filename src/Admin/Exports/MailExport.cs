@@ -10,7 +10,9 @@ using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Sieve;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Admin.Exports;
 
@@ -18,8 +20,8 @@ namespace MailCluster.Admin.Exports;
 /// <param name="User">The only user to export, or null for all users of the domains.</param>
 /// <param name="Octets">The stored size of the messages when the export was requested.</param>
 internal sealed record ExportPlan(
-    string Tenant, IReadOnlyList<DomainRecord> Domains, AccountRecord? User, string Format, bool HasPasswords,
-    long Octets);
+    TenantRecord Tenant, IReadOnlyList<DomainRecord> Domains, AccountRecord? User, string Format, bool HasPasswords,
+    long Octets, string? Passphrase);
 
 /// <summary>
 /// One export that is ready to be sent as a tar archive. It holds the list of one folder in memory, as an IMAP session
@@ -27,7 +29,7 @@ internal sealed record ExportPlan(
 /// </summary>
 internal sealed class MailExport(
     ExportPlan plan, IMailStore store, ExportStore exports, ICollectionStore collections, ISieveScripts scripts,
-    DateTimeOffset started, Action release) : IDisposable
+    SettingsStore settingsStore, DateTimeOffset started, Action release) : IDisposable
 {
     public const string MediaType = "application/x-tar";
 
@@ -37,9 +39,11 @@ internal sealed class MailExport(
 
     public long Octets => plan.Octets;
 
+    private bool IsTenant => plan.User is null;
+
     /// <summary>A name for the download, in characters that are safe in every file system.</summary>
     public string FileName =>
-        string.Concat((plan.User?.Address ?? plan.Tenant).Take(100)
+        string.Concat((plan.User?.Address ?? plan.Tenant.Name).Take(100)
             .Select(static each => char.IsAsciiLetterOrDigit(each) || each is '@' or '.' ? each : '_')).TrimStart('.')
         + string.Create(CultureInfo.InvariantCulture, $"-{started:yyyy-MM-dd}-{plan.Format}.tar");
 
@@ -52,6 +56,9 @@ internal sealed class MailExport(
         var bodies = new ExportedBodies(store.Bodies, cancellationToken);
         await archive.AddFileAsync(ExportNames.Users, await TextAsync(UserRowsAsync(cancellationToken)));
         await archive.AddFileAsync(ExportNames.Aliases, await TextAsync(AliasRowsAsync(cancellationToken)));
+        var key = plan.Passphrase is null ? null : ExportKey.Create(plan.Passphrase);
+        var settings = new SettingsExport(settingsStore, archive, key);
+        await WriteSettingsAsync(settings, cancellationToken);
         var (maildir, mbox, mailboxes) = (new MaildirExport(archive, bodies), new MboxExport(archive, bodies), 0L);
         await archive.AddDirectoryAsync(ExportNames.Mail);
         foreach (var domain in plan.Domains)
@@ -68,15 +75,24 @@ internal sealed class MailExport(
             }
         }
 
-        if (plan is { User: null, Domains: [var first, ..] })
+        if (IsTenant)
         {
             await archive.AddScriptsAsync(
-                ScriptExport.OfTenant, scripts, SieveOwner.Of(first.Tenant), cancellationToken);
+                ScriptExport.OfTenant, scripts, SieveOwner.Of(plan.Tenant.Id), cancellationToken);
         }
 
         var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets)
         {
             Lost = bodies.Lost,
+            Tenant = plan.Tenant.Name,
+            SettingsParts = settings.Parts,
+            Salt = key?.Salt,
+            LeftOut =
+            [
+                .. ExportContents.LeftOut(IsTenant),
+                .. key is not null ? settings.Unreadable
+                    : [ExportContents.WithoutSecrets(ExportContents.Secrets(IsTenant))],
+            ],
         };
         await archive.AddLinesAsync(
             ExportNames.Summary, [JsonSerializer.Serialize(summary, ExportJson.Default.ExportSummary)]);
@@ -107,6 +123,34 @@ internal sealed class MailExport(
         _ => FormattableString.Invariant($"{octets} bytes"),
     };
 
+    /// <summary>The tenant comes last, so that an import has linked the users before its directory syncs.</summary>
+    private async Task WriteSettingsAsync(SettingsExport settings, CancellationToken cancellationToken)
+    {
+        foreach (var domain in plan.Domains)
+        {
+            if (IsTenant)
+            {
+                await settings.AddAsync(
+                    new(OwnerKind.Domain, domain.Id.Value, domain.Name), domain.Name, null, cancellationToken);
+            }
+
+            await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
+            {
+                await settings.AddAsync(
+                    new(OwnerKind.User, user.Mailbox.Value, $"{user.LocalPart}@{domain.Name}"), domain.Name,
+                    user.LocalPart, cancellationToken);
+            }
+        }
+
+        if (IsTenant)
+        {
+            await settings.AddAsync(
+                new(OwnerKind.Tenant, plan.Tenant.Id.Value, plan.Tenant.Name), null, null, cancellationToken);
+        }
+
+        await settings.FlushAsync();
+    }
+
     private async Task WriteMailboxAsync(
         string root, MailboxId mailbox, MaildirExport maildir, MboxExport mbox, CancellationToken cancellationToken)
     {
@@ -135,7 +179,7 @@ internal sealed class MailExport(
     private async IAsyncEnumerable<string> UserRowsAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        yield return "address,password,suspended,quota,tenant\r\n";
+        yield return "address,password,suspended,quota,tenant,name\r\n";
         foreach (var domain in plan.Domains)
         {
             await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
@@ -145,7 +189,7 @@ internal sealed class MailExport(
                     : user.ForeignHash;
                 yield return SpreadsheetText.Row(
                     $"{user.LocalPart}@{domain.Name}", password ?? "", user.IsSuspended ? "true" : "false",
-                    QuotaOf(user.StorageOctets), plan.Tenant);
+                    QuotaOf(user.StorageOctets), plan.Tenant.Name, user.Name ?? "");
             }
         }
     }
@@ -182,5 +226,5 @@ internal sealed class MailExport(
     }
 
     private string RowOf(AliasRecord alias) =>
-        SpreadsheetText.Row($"{alias.LocalPart}@{alias.DomainName}", string.Join(' ', alias.Targets), plan.Tenant);
+        SpreadsheetText.Row($"{alias.LocalPart}@{alias.DomainName}", string.Join(' ', alias.Targets), plan.Tenant.Name);
 }

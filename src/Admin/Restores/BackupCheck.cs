@@ -1,11 +1,8 @@
-using System.Text.Json;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Uploads;
-using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Restores;
 
@@ -15,12 +12,12 @@ internal static class BackupCheck
     public static bool IsValid(BackupItem item) => item switch
     {
         { Start: { } start } => TenantOperations.CheckName(start.Tenant.Name) is null
-            && Enum.IsDefined(start.Tenant.Terms.Dmarc) && start.Tenant.RequiresSecondFactor is >= 0 and <= 2
-            && SavedScripts.AreValid(start.Tenant.Scripts),
-        { Domain: { } domain } => MailAddressText.DomainFault(domain.Name) is null,
+            && start.Tenant.Settings.IsWellFormed() && SavedScripts.AreValid(start.Tenant.Scripts),
+        { Domain: { } domain } => MailAddressText.DomainFault(domain.Name) is null && domain.Settings.IsWellFormed(),
         { User: { } user } => MailAddressText.LocalPartFault(user.LocalPart) is null && AreAddresses(user.Forwarding)
             && user.Folders?.All(static folder => folder is not null && FolderName.IsValid(folder.Name)) == true
-            && SavedScripts.AreValid(user.Scripts) && IsValid(user.Passwords),
+            && SavedScripts.AreValid(user.Scripts) && user.Settings.IsWellFormed()
+            && user.Addresses?.All(static each => each?.Address.LastIndexOf('@') >= 0) == true,
         { Message: { } message } => message.Octets <= UploadedBody.OctetsMax
             && message.Date >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds()
             && message.Date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
@@ -35,18 +32,4 @@ internal static class BackupCheck
         targets?.All(
             static target => target is not null && MailAddressText.TrySplit(target.Address, out _, out _, out _))
         == true;
-
-    private static bool IsValid(SavedPasswords saved)
-    {
-        try
-        {
-            return (saved is { StoredKey: null, AppPasswords: null } || saved is { Salt: not null, Iterations: > 0 })
-                && saved is { StoredKey: null } or { StoredKey.Length: ScramSha256.KeyOctets, ServerKey: not null }
-                && (saved.AppPasswords is null || !SavedAppPasswords.Read(saved.AppPasswords, [], 1).IsEmpty);
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
 }

@@ -14,8 +14,6 @@ namespace MailCluster.Admin.Restores;
 /// </summary>
 internal sealed class CollectionRestore(ICollectionStore store, CollectionChanges changes)
 {
-    private readonly ItemWriter _writer = new(store, changes) { IgnoresQuota = true, AcceptsMoved = true };
-
     public static bool IsValid(SavedCollection saved) =>
         saved.Kind is CollectionKind.Calendar or CollectionKind.AddressBook && CollectionPlan.IsValidName(saved.Name)
         && !saved.Properties.ContainsValue(null!)
@@ -24,10 +22,11 @@ internal sealed class CollectionRestore(ICollectionStore store, CollectionChange
     /// <param name="isSame">The mailbox is the one that was saved, so a renamed collection is known by its id.</param>
     /// <exception cref="StoreUnavailableException">The mailbox cannot be changed now.</exception>
     public async Task<Outcome<CollectionImportView>> RestoreAsync(
-        MailboxId mailbox, bool isSame, SavedCollection saved, CancellationToken cancellationToken)
+        MailboxId mailbox, bool isSame, SavedCollection saved, bool isDryRun, CancellationToken cancellationToken)
     {
-        var placed = await FindOrCreateAsync(mailbox, isSame, saved, cancellationToken);
-        var written = placed.IsRefused ? placed.Refusal : await _writer.WriteAsync(
+        var writer = new ItemWriter(store, changes) { IgnoresQuota = true, AcceptsMoved = true, IsDryRun = isDryRun };
+        var placed = await FindOrCreateAsync(mailbox, isSame, saved, isDryRun, cancellationToken);
+        var written = placed.IsRefused ? placed.Refusal : await writer.WriteAsync(
             placed.Value,
             [
                 .. saved.Items.Select(static item =>
@@ -44,14 +43,14 @@ internal sealed class CollectionRestore(ICollectionStore store, CollectionChange
     }
 
     private async Task<Outcome<Collection>> FindOrCreateAsync(
-        MailboxId mailbox, bool isSame, SavedCollection saved, CancellationToken cancellationToken)
+        MailboxId mailbox, bool isSame, SavedCollection saved, bool isDryRun, CancellationToken cancellationToken)
     {
         var all = (await store.ListAsync(mailbox, cancellationToken)).RemoveAll(each => each.Kind != saved.Kind);
         var found = all.FirstOrDefault(each => isSame && each.Id == saved.Id)
             ?? all.FirstOrDefault(each => each.Name == saved.Name);
-        if (found is { Version: > 0 })
+        if (found is { Version: > 0 } || isDryRun)
         {
-            return found;
+            return found ?? new Collection(mailbox, long.MaxValue, saved.Kind, saved.Name);
         }
 
         // A default collection that was never changed gets its saved name and colour.

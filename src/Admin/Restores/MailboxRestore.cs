@@ -15,7 +15,8 @@ namespace MailCluster.Admin.Restores;
 /// unique-id, so no id that a client has seen disappear comes back (invariant I4).
 /// </summary>
 /// <param name="headOctets">The bytes of a message that may travel to another node with its request.</param>
-internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFolders folders, int headOctets)
+internal sealed class MailboxRestore(
+    MailboxId mailbox, IMailStore store, OpenFolders folders, int headOctets, bool isDryRun)
 {
     private readonly PresentMessages _present = new(store.Bodies, headOctets);
     private readonly Dictionary<int, FolderId> _targetFolders = [];
@@ -26,7 +27,14 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
     /// <exception cref="StoreUnavailableException">The mailbox cannot be changed now.</exception>
     public async Task<bool> PrepareAsync(SavedFolder[] saved, bool isSame, CancellationToken cancellationToken)
     {
-        var (outcome, existing) = await new FolderSetup(folders).ApplyAsync(mailbox, Plan, cancellationToken);
+        var (outcome, existing) = isDryRun
+            ? (ChangeOutcome.Done, await store.Folders.ListAsync(mailbox, withCounts: false, cancellationToken))
+            : await new FolderSetup(folders).ApplyAsync(mailbox, Plan, cancellationToken);
+        if (isDryRun && existing is null)
+        {
+            return true;
+        }
+
         existing ??= (outcome == ChangeOutcome.LimitReached
             ? await folders.ListAsync(mailbox, withCounts: false, cancellationToken)
             : null) ?? throw new StoreUnavailableException("The folders of a mailbox could not be created.");
@@ -37,7 +45,7 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
                 ?? byName[FolderName.Normalize(folder.Name)].FirstOrDefault()
                 ?? existing.Folders.FirstOrDefault(
                     row => row.SpecialUse is not null && row.SpecialUse == folder.SpecialUse))
-                ?.Id ?? FolderId.Inbox;
+                ?.Id ?? (isDryRun ? default : FolderId.Inbox);
         }
 
         foreach (var row in existing.Folders)
@@ -82,7 +90,8 @@ internal sealed class MailboxRestore(MailboxId mailbox, IMailStore store, OpenFo
 
         try
         {
-            return await body.TryReadRestAsync(content, cancellationToken) && await TryPutAsync(folder, message, body)
+            return isDryRun
+                || (await body.TryReadRestAsync(content, cancellationToken) && await TryPutAsync(folder, message, body))
                 ? true
                 : throw new StoreUnavailableException("A mailbox did not accept a message.");
         }

@@ -31,6 +31,16 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         Description = "A backup that the node itself reads, as 'restores --backups' lists it",
     };
 
+    private readonly Option<bool> _noRevive = new("--no-revive")
+    {
+        Description = "Leaves out the domains, users and aliases that were removed after the backup",
+    };
+
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Shows what would be brought back, and changes nothing",
+    };
+
     private readonly Option<bool> _json = new("--json") { Description = "Prints the result as JSON, without progress" };
 
     public static void AddTo(AdminCommands commands)
@@ -79,8 +89,16 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
     }
 
     private static async Task<RestoreView> FollowAsync(
-        AdminClient client, NewRestore wanted, Action<long, long> progress, CancellationToken cancellationToken)
+        AdminClient client, NewRestore wanted, bool isDryRun, Action<long, long> progress,
+        CancellationToken cancellationToken)
     {
+        if (isDryRun)
+        {
+            return await client.PostAsync(
+                "restores/preview", JsonContent.Create(wanted, RestoreJson.Default.NewRestore),
+                Timeout.InfiniteTimeSpan, RestoreJson.Default.RestoreView, cancellationToken);
+        }
+
         var view = await client.PostAsync(
             "restores", wanted, RestoreJson.Default.NewRestore, RestoreJson.Default.RestoreView, cancellationToken);
         while (view.State == RestoreView.Running)
@@ -95,7 +113,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
     }
 
     private static async Task<RestoreView> UploadAsync(
-        AdminClient client, BackupReader backup, NewRestore wanted, Action<long, long> progress,
+        AdminClient client, BackupReader backup, NewRestore wanted, bool isDryRun, Action<long, long> progress,
         CancellationToken cancellationToken)
     {
         var found = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
@@ -103,10 +121,12 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         using var content = new BackupWire(
             backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages));
         content.Headers.ContentType = new(BackupWire.MediaType);
+        var query = new UrlQuery("restores/upload").Add("noRevive", wanted.NoRevive ? "true" : null)
+            .Add("dryRun", isDryRun ? "true" : null);
         try
         {
             return await client.PostAsync(
-                "restores/upload", content, Timeout.InfiniteTimeSpan, RestoreJson.Default.RestoreView,
+                query.ToString(), content, Timeout.InfiniteTimeSpan, RestoreJson.Default.RestoreView,
                 cancellationToken);
         }
         catch (CommandException failure) when (failure.Code == ExitCode.NoNode)
@@ -135,7 +155,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 ? "Restores a tenant's missing domains, users, aliases and mail from a backup, while the node runs"
                 : "Restores a mailbox's missing folders and messages from a backup, while the node runs")
         {
-            _name, _file, _database, _backup, _json,
+            _name, _file, _database, _backup, _noRevive, _dryRun, _json,
         };
         var start = isTenant ? "tenant restore-backup 'Example Ltd'" : "mailbox restore-backup ann@example.test";
         command.SetExamples(
@@ -156,7 +176,10 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
     {
         using var client = target.Connect(arguments);
         var name = arguments.GetRequiredValue(_name);
-        var wanted = new NewRestore(arguments.GetValue(_backup) ?? "", isTenant ? name : null, isTenant ? null : name);
+        var wanted = new NewRestore(
+            arguments.GetValue(_backup) ?? "", isTenant ? name : null, isTenant ? null : name,
+            arguments.GetValue(_noRevive));
+        var isDryRun = arguments.GetValue(_dryRun);
         try
         {
             await using var local = arguments.GetValue(_file) is { } file
@@ -165,10 +188,10 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                     ? await BackupReader.OpenDatabaseAsync(database, TimeProvider.System, cancellationToken)
                     : null;
             var view = await ProgressDisplay.RunAsync(
-                terminal, "Restoring", arguments.GetValue(_json),
+                terminal, isDryRun ? "Comparing" : "Restoring", arguments.GetValue(_json),
                 progress => local is null
-                    ? FollowAsync(client, wanted, progress, cancellationToken)
-                    : UploadAsync(client, local, wanted, progress, cancellationToken));
+                    ? FollowAsync(client, wanted, isDryRun, progress, cancellationToken)
+                    : UploadAsync(client, local, wanted, isDryRun, progress, cancellationToken));
             Show(view, arguments.GetValue(_json));
         }
         catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)
@@ -190,13 +213,25 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 terminal.Error.WriteLine($"Warning: {warning}");
             }
 
+            var (were, back) = view.DryRun ? ("would be", "Would bring back") : ("were", "Brought back");
+            foreach (var line in view.Revived.Select(entry => $"{back}: {entry}")
+                .Concat(view.NotRevived.Select(static entry => $"Stays removed: {entry}")))
+            {
+                terminal.Line(line);
+            }
+
             terminal.Line(
-                Invariant($"{view.Subject}: {view.Restored:N0} messages were restored, and {view.AlreadyThere:N0} ")
-                + Invariant($"were still there. Added again: {view.NewDomains:N0} domains, {view.NewUsers:N0} users, ")
-                + Invariant($"{view.NewAliases:N0} aliases."));
+                Invariant($"{view.Subject}: {view.Restored:N0} messages {were} restored, and {view.AlreadyThere:N0} ")
+                + $"were still there. {(view.DryRun ? "To add" : "Added")} again: "
+                + Invariant($"{view.NewDomains:N0} domains, {view.NewUsers:N0} users, {view.NewAliases:N0} aliases."));
             if (view.RestoredItems > 0)
             {
-                terminal.Line(Invariant($"{view.RestoredItems:N0} events, tasks and contacts were restored."));
+                terminal.Line(Invariant($"{view.RestoredItems:N0} events, tasks and contacts {were} restored."));
+            }
+
+            if (view.DryRun)
+            {
+                terminal.Line("This was a dry run. Nothing was changed.");
             }
         }
 

@@ -21,19 +21,24 @@ internal static class RestoreEndpoints
             .Describe("listRestores", "Lists the latest restores from backups, newest first");
         api.MapPost("/restores",
                 (NewRestore wanted, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
-                    restores.StartAsync(caller, wanted, cancel)
+                    restores.StartAsync(caller, wanted, isDryRun: false, cancel)
                         .CreatedAsync(started => ["restores", FormattableString.Invariant($"{started.Id}")]))
             .Describe("startRestore", "Starts to restore one tenant or mailbox from a backup", 404, 409)
             .WithDescription(
                 "Adds the domains, users, aliases, folders and messages that are missing, and changes nothing else. "
                 + "The restore continues in the background; getRestore shows its progress on any node.");
+        api.MapPost("/restores/preview",
+                (NewRestore wanted, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
+                    restores.StartAsync(caller, wanted, isDryRun: true, cancel).OkAsync())
+            .Describe("previewRestore", "Shows what a restore would bring back, and changes nothing", 404, 409);
         api.MapGet("/restores/{id}",
                 (long id, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
                     restores.FindAsync(caller, id, cancel).OkAsync())
             .Describe("getRestore", "Shows the progress or the result of a restore", 404);
         api.MapPost("/restores/upload",
-                (HttpRequest request, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
-                    restores.UploadAsync(caller, request.Body, cancel).OkAsync())
+                (HttpRequest request, bool? noRevive, bool? dryRun, Caller caller, RestoreOperations restores,
+                    CancellationToken cancel) =>
+                    restores.UploadAsync(caller, request.Body, noRevive != true, dryRun == true, cancel).OkAsync())
             .Describe("uploadRestore", "Restores a tenant or mailbox that the command line reads from a backup", 409)
             .WithDescription("The form of the content is internal to the command line.")
             .WithMetadata(new DisableRequestSizeLimitAttribute())

@@ -2,10 +2,14 @@ using System.Text.Json;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Uploads;
 using MailCluster.Storage.Backups;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Transfers;
 using Microsoft.Extensions.Hosting;
 
 namespace MailCluster.Admin.Restores;
@@ -14,7 +18,7 @@ namespace MailCluster.Admin.Restores;
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
-    ILogger<RestoreJobs> log)
+    SecretProtector secrets, ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -26,25 +30,28 @@ internal sealed partial class RestoreJobs(
         return row.IsAbandoned ? view with { State = RestoreView.Failed, Error = Stopped } : view;
     }
 
-    /// <summary>Records a new job, together with its audit entry.</summary>
+    /// <summary>Records a new job, together with its audit entry. A dry run is not recorded.</summary>
     public async Task<Outcome<RestoreRun>> BeginAsync(
-        Caller caller, string backup, BackupStart start, CancellationToken cancellationToken)
+        Caller caller, string backup, BackupStart start, bool revives, bool isDryRun,
+        CancellationToken cancellationToken)
     {
         if (resources.Reason is { } shortage)
         {
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
         }
 
-        var directory = await DirectoryRestore.OpenAsync(engine, time, start, cancellationToken);
+        var options =
+            new WriteOptions(Authority.Trusted, isDryRun, secrets, SettingChecks.FindProblem) { IsRestore = true };
+        var directory = await DirectoryRestore.OpenAsync(engine, time, start, options, revives, cancellationToken);
         var view = new RestoreView(
             0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
         using var audit = caller.Audit(
             start.Mailbox is null ? "tenant.restore-backup" : "mailbox.restore-backup",
             await directory.FindTenantAsync(cancellationToken), view.Subject).Set("backup", null, backup);
-        return await jobs.TryBeginAsync(Text(view), cancellationToken) is { } id
+        return (isDryRun ? 0 : await jobs.TryBeginAsync(Text(view), cancellationToken)) is { } id
             ? new RestoreRun(
-                caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax),
-                collections, view with { Id = id })
+                caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax, isDryRun),
+                collections, view with { Id = id, DryRun = isDryRun }, revives)
             : Refusal.Conflict("Another restore is running", "Only one runs at a time. Try again when it has ended.");
     }
 
@@ -75,7 +82,11 @@ internal sealed partial class RestoreJobs(
 
         var view = run.View with { State = error is null ? RestoreView.Done : RestoreView.Failed, Error = error };
         _ = await TryReportAsync(view);
-        Ended(log, view.Subject, error ?? "It is complete.", view.Restored);
+        if (!view.DryRun)
+        {
+            Ended(log, view.Subject, error ?? "It is complete.", view.Restored);
+        }
+
         return view;
     }
 
@@ -117,7 +128,7 @@ internal sealed partial class RestoreJobs(
     {
         try
         {
-            return await jobs.UpdateAsync(view.Id, view.State == RestoreView.Running, Text(view));
+            return view.DryRun || await jobs.UpdateAsync(view.Id, view.State == RestoreView.Running, Text(view));
         }
         catch (Exception failure) when (failure is StoreUnavailableException or ObjectDisposedException)
         {

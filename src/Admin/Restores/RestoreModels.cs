@@ -14,7 +14,10 @@ internal sealed record BackupView(
 internal sealed record NewRestore(
     [property: Description("A name that listBackups returns")] string Backup,
     [property: Description("The tenant to restore, by its name in the backup")] string? Tenant = null,
-    [property: Description("The mailbox to restore, by its address in the backup")] string? Mailbox = null);
+    [property: Description("The mailbox to restore, by its address in the backup")] string? Mailbox = null,
+    [property: Description("Leaves out the domains, users and aliases that no longer exist")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    bool NoRevive = false);
 
 internal sealed record RestoreView(
     long Id,
@@ -48,6 +51,15 @@ internal sealed record RestoreView(
 
     [Description("The number of domains and users that were left out")]
     public long LeftOut { get; init; }
+
+    [Description("Nothing was changed; the numbers and names say what a restore would do")]
+    public bool DryRun { get; init; }
+
+    [Description("The first 10,000 entries that are back, such as \"user ann@example.com\". The audit log has all")]
+    public IReadOnlyList<string> Revived { get => field ?? []; init; }
+
+    [Description("The first 10,000 entries that noRevive has left out")]
+    public IReadOnlyList<string> NotRevived { get => field ?? []; init; }
 
     [Description("The first 100 warnings")]
     public IReadOnlyList<string> Warnings { get; init; } = [];

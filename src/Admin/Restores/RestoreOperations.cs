@@ -31,8 +31,9 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
         : Refusal.NotFound("restore", id.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Starts a restore from one of the node's backups. It continues after the request has ended.</summary>
+    /// <param name="isDryRun">Changes nothing, and waits for the result.</param>
     public async Task<Outcome<RestoreView>> StartAsync(
-        Caller caller, NewRestore wanted, CancellationToken cancellationToken)
+        Caller caller, NewRestore wanted, bool isDryRun, CancellationToken cancellationToken)
     {
         if (caller.Require(Permission.ChangeHost) is { } denied)
         {
@@ -47,14 +48,14 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
         // SQLite reads block their thread, and the request's thread also serves the sockets of mail clients.
         return wanted.Tenant is { } tenant && TenantOperations.CheckName(tenant) is { } invalid
             ? invalid
-            : await Task.Run(() => OpenAndStartAsync(caller, wanted, cancellationToken), cancellationToken);
+            : await Task.Run(() => OpenAndStartAsync(caller, wanted, isDryRun, cancellationToken), cancellationToken);
     }
 
     /// <summary>
     /// Restores what the command line has read from a backup on its own machine, and waits for the end.
     /// </summary>
     public async Task<Outcome<RestoreView>> UploadAsync(
-        Caller caller, Stream content, CancellationToken cancellationToken)
+        Caller caller, Stream content, bool revives, bool isDryRun, CancellationToken cancellationToken)
     {
         if (caller.Require(Permission.ChangeHost) is { } denied)
         {
@@ -65,10 +66,11 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
             BackupWire.ReadAsync(content, cancellationToken).GetAsyncEnumerator(cancellationToken);
         if (await TryReadStartAsync(entries) is not { } start)
         {
-            return Refusal.Invalid("The content", "Use \"mailcluster tenant restore-backup\" to send it.");
+            return Refusal.Invalid(
+                "The content", "Send it with \"mailcluster tenant restore-backup\" of the same version as the node.");
         }
 
-        var run = await jobs.BeginAsync(caller, "upload", start, cancellationToken);
+        var run = await jobs.BeginAsync(caller, "upload", start, revives, isDryRun, cancellationToken);
         return run.IsRefused ? run.Refusal : await jobs.RunAsync(run.Value, entries, cancellationToken);
     }
 
@@ -87,7 +89,7 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
     }
 
     private async Task<Outcome<RestoreView>> OpenAndStartAsync(
-        Caller caller, NewRestore wanted, CancellationToken cancellationToken)
+        Caller caller, NewRestore wanted, bool isDryRun, CancellationToken cancellationToken)
     {
         BackupReader? backup = null;
         try
@@ -107,15 +109,17 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
 
             var run = selection.IsRefused
                 ? selection.Refusal
-                : await jobs.BeginAsync(caller, wanted.Backup, selection.Value.Start, cancellationToken);
+                : await jobs.BeginAsync(
+                    caller, wanted.Backup, selection.Value.Start, !wanted.NoRevive, isDryRun, cancellationToken);
             if (run.IsRefused)
             {
                 return run.Refusal;
             }
 
             (var owned, backup) = (backup!, null);
-            _ = Task.Run(() => RunAsync(run.Value, owned, selection.Value!), CancellationToken.None);
-            return run.Value.View;
+            var stop = isDryRun ? cancellationToken : CancellationToken.None;
+            var running = Task.Run(() => RunAsync(run.Value, owned, selection.Value!, stop), CancellationToken.None);
+            return isDryRun ? await running : run.Value.View;
         }
         finally
         {
@@ -123,12 +127,13 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
         }
     }
 
-    private async Task RunAsync(RestoreRun run, BackupReader backup, BackupSelection selection)
+    private async Task<RestoreView> RunAsync(
+        RestoreRun run, BackupReader backup, BackupSelection selection, CancellationToken stop)
     {
         await using (backup)
         {
-            await using var entries = backup.ReadAsync(selection, CancellationToken.None).Skip(1).GetAsyncEnumerator();
-            _ = await jobs.RunAsync(run, entries, CancellationToken.None);
+            await using var entries = backup.ReadAsync(selection, stop).Skip(1).GetAsyncEnumerator(stop);
+            return await jobs.RunAsync(run, entries, stop);
         }
     }
 }

@@ -1,8 +1,11 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Backups;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Admin.Restores;
 
@@ -10,16 +13,20 @@ namespace MailCluster.Admin.Restores;
 /// <param name="open">Creates the object that restores the messages of a mailbox.</param>
 internal sealed class RestoreRun(
     Caller caller, BackupStart start, DirectoryRestore directory, Func<MailboxId, MailboxRestore> open,
-    CollectionRestore collections, RestoreView first)
+    CollectionRestore collections, RestoreView first, bool revives)
 {
     private const int WarningsMax = 100;
+    private const int NamesMax = 10_000;
+
+    /// <summary>The aliases of the current domain that have been named.</summary>
+    private readonly HashSet<string> _aliases = [];
 
     private volatile RestoreView _view = first;
     private TenantId? _tenant;
     private SavedDomain? _savedDomain;
     private Placed<DomainRecord>? _domain;
     private MailboxRestore? _mailbox;
-    private (AccountRecord Record, bool IsSame) _user;
+    private (RestoredUser Record, bool IsSame) _user;
 
     /// <summary>The progress so far. It may be read on any thread.</summary>
     public RestoreView View => _view;
@@ -46,21 +53,34 @@ internal sealed class RestoreRun(
         }
     }
 
-    private async Task<TenantId> PlaceTenantAsync(CancellationToken cancellationToken)
+    /// <summary>The list is immutable, because another thread reports the progress.</summary>
+    private static IReadOnlyList<string> Append(IReadOnlyList<string> list, string text, int max) =>
+        list.Count > max ? list
+        : list.ToImmutableList().Add(list.Count < max ? text : "There are more, which are not listed.");
+
+    private async Task<TenantId?> PlaceTenantAsync(CancellationToken cancellationToken)
     {
         using var audit = caller.Audit("tenant.add", null, start.Tenant.Name).Set("restore", null, _view.Id);
         audit.NewTenant = start.Tenant.Name;
-        return await directory.PlaceTenantAsync(cancellationToken);
+        var placed = Checked(await directory.PlaceTenantAsync(cancellationToken), "tenant", start.Tenant.Name);
+        if (placed is { IsNew: false, Record: { } tenant })
+        {
+            await CompareAsync(
+                new(OwnerKind.Tenant, tenant.Id.Value, tenant.Name), start.Tenant.Settings, cancellationToken);
+        }
+
+        return placed.Record?.Id ?? new(SettingsOwner.Absent);
     }
 
     private async Task BeginDomainAsync(SavedDomain domain, CancellationToken cancellationToken)
     {
         (_savedDomain, _domain, _mailbox) = (domain, null, null);
+        _aliases.Clear();
 
         // A single user may have moved to another domain, so the saved one is added only when it is needed.
-        if (start.Mailbox is null)
+        if (start.Mailbox is null && await PlaceDomainAsync(cancellationToken) is { IsNew: false, Record: { } found })
         {
-            _ = await PlaceDomainAsync(cancellationToken);
+            await CompareAsync(new(OwnerKind.Domain, found.Id.Value, found.Name), domain.Settings, cancellationToken);
         }
     }
 
@@ -78,30 +98,35 @@ internal sealed class RestoreRun(
         if (_domain.IsNew)
         {
             _view = _view with { NewDomains = _view.NewDomains + 1 };
-            Warn($"{name} was added again. Check its DNS records, because a restore does not bring back DKIM keys.");
+            Warn($"Check the DNS records of {name}, because they may have changed since the backup.");
         }
 
-        return Checked(_domain, name);
+        return Checked(_domain, "domain", name);
     }
 
     private async Task BeginUserAsync(SavedUser saved, CancellationToken cancellationToken)
     {
         _mailbox = null;
         var address = $"{saved.LocalPart}@{_savedDomain!.Name}";
-        var user = await directory.FindSameAsync(saved, cancellationToken) switch
+        var placed = await directory.FindSameAsync(saved, cancellationToken) switch
         {
-            null => await PlaceUserAsync(saved, address, cancellationToken),
-            var same when _tenant is null || same.Tenant == _tenant => same,
-            _ when _domain?.Record is null => null,
-            _ => Checked(new Placed<AccountRecord>(null, Obstacle: "the user belongs to another tenant now"), address)
-                .Record,
+            null => await PlaceUserAsync(saved, cancellationToken),
+            var same when _tenant is null || same.Tenant == _tenant => new(RestoredUser.Of(same)),
+            _ when _domain?.Record is null => new(Record: null),
+            _ => new(null, Obstacle: "the user belongs to another tenant now"),
         };
-        if (user is null)
+        if (Checked(placed, "user", placed.Record?.Address ?? address).Record is not { } user)
         {
             return;
         }
 
-        _mailbox = open(user.Id.Mailbox);
+        if (!placed.IsNew)
+        {
+            await CompareAsync(
+                new(OwnerKind.User, user.Mailbox.Value, user.Address), saved.Settings, cancellationToken);
+        }
+
+        _mailbox = open(user.Mailbox);
         _user = (user, directory.IsSame(saved, user));
         if (!await _mailbox.PrepareAsync(saved.Folders, _user.IsSame, cancellationToken))
         {
@@ -109,27 +134,36 @@ internal sealed class RestoreRun(
         }
     }
 
-    private async Task<AccountRecord?> PlaceUserAsync(
-        SavedUser saved, string address, CancellationToken cancellationToken)
+    private async Task<Placed<RestoredUser>> PlaceUserAsync(SavedUser saved, CancellationToken cancellationToken)
     {
-        if (await PlaceDomainAsync(cancellationToken) is not { Record: { } record } domain)
+        var domain = await PlaceDomainAsync(cancellationToken);
+        if (domain.Record is not { } record)
         {
-            return null;
+            return new(Record: null) { StaysRemoved = domain.StaysRemoved };
         }
 
-        using var audit = caller.Audit("user.add", record.Tenant, $"{saved.LocalPart}@{record.Name}")
-            .Set("restore", null, _view.Id);
-        var placed = Checked(await directory.PlaceAsync(saved, domain, cancellationToken), address);
+        var address = $"{saved.LocalPart}@{record.Name}";
+        var renames =
+            new RestoredAddresses(await directory.FindRenamedAsync(record.Tenant, saved.Addresses, cancellationToken));
+        using var audit = caller.Audit("user.add", record.Tenant, address).Set("restore", null, _view.Id);
+        var placed = await directory.PlaceAsync(renames.Apply(saved, address), domain, cancellationToken);
         if (placed.IsNew)
         {
             _view = _view with { NewUsers = _view.NewUsers + 1 };
-            if (saved.HasSecondFactor && !placed.Record!.HasSecondFactor)
-            {
-                Warn($"{address} must set up a second factor again.");
-            }
+            renames.Warnings.ForEach(Warn);
+            NameAliases(placed.Aliases, record.Name);
         }
 
-        return placed.Record;
+        return placed;
+    }
+
+    /// <summary>A setting that an existing entry lacks may have been removed on purpose, so it is only named.</summary>
+    private async Task CompareAsync(SettingsOwner owner, SavedSettings saved, CancellationToken cancellationToken)
+    {
+        if (await directory.CompareAsync(owner, saved, cancellationToken) is [_, ..] missing)
+        {
+            Warn($"{owner.Name} keeps its present settings. The backup also has: {string.Join(", ", missing)}.");
+        }
     }
 
     private async Task RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken) =>
@@ -146,7 +180,8 @@ internal sealed class RestoreRun(
             return;
         }
 
-        var done = await collections.RestoreAsync(_user.Record.Id.Mailbox, _user.IsSame, saved, cancellationToken);
+        var done = await collections.RestoreAsync(
+            _user.Record.Mailbox, _user.IsSame, saved, _view.DryRun, cancellationToken);
         _view = _view with { RestoredItems = _view.RestoredItems + (done.Value?.Imported ?? 0) };
         if ((done.Refusal?.Detail ?? (done.Value!.Skipped is [var item, ..] ? item.ToString() : null)) is { } reason)
         {
@@ -159,15 +194,43 @@ internal sealed class RestoreRun(
         if (_domain?.Record is { } domain)
         {
             using var audit = caller.Audit("alias.restore", domain).Set("restore", null, _view.Id);
-            var added = await directory.AddAsync(
+            var missing = await directory.AddAsync(
                 aliases, domain, names => audit.Set("aliases", null, names), cancellationToken);
-            _view = _view with { NewAliases = _view.NewAliases + added };
+            NameAliases(missing, domain.Name);
+        }
+        else if (_domain is { StaysRemoved: true })
+        {
+            NameAliases(aliases.Select(static alias => alias.LocalPart), _savedDomain!.Name);
         }
     }
 
-    private Placed<T> Checked<T>(Placed<T> placed, string name)
+    private void NameAliases(IEnumerable<string> missing, string domain)
+    {
+        foreach (var name in missing.Where(_aliases.Add))
+        {
+            _view = _view with { NewAliases = _view.NewAliases + (revives ? 1 : 0) };
+            Name($"alias {name}@{domain}");
+        }
+    }
+
+    private void Name(string entry) => _view = revives
+        ? _view with { Revived = Append(_view.Revived, entry, NamesMax) }
+        : _view with { NotRevived = Append(_view.NotRevived, entry, NamesMax) };
+
+    private Placed<T> Checked<T>(Placed<T> placed, string kind, string name)
         where T : class
     {
+        if (placed.IsNew || placed.StaysRemoved)
+        {
+            var settings = placed.Notes.Where(static note => note.Problem is null).Select(static note => note.Setting);
+            Name($"{kind} {name}" + (string.Join(", ", settings) is [_, ..] list ? $", with {list}" : ""));
+        }
+
+        foreach (var note in placed.Notes.Where(static note => note.Problem is not null))
+        {
+            Warn($"Not restored: {note.Setting} of {note.Owner}: {note.Problem}.");
+        }
+
         if (placed.Obstacle is { } obstacle)
         {
             _view = _view with { LeftOut = _view.LeftOut + 1 };
@@ -177,6 +240,5 @@ internal sealed class RestoreRun(
         return placed;
     }
 
-    private void Warn(string text) =>
-        _view = _view.Warnings.Count < WarningsMax ? _view with { Warnings = [.. _view.Warnings, text] } : _view;
+    private void Warn(string text) => _view = _view with { Warnings = Append(_view.Warnings, text, WarningsMax) };
 }

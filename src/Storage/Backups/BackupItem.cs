@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Backups;
 
@@ -20,41 +20,23 @@ internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = n
 /// <param name="Mailbox">The one address to restore, or null for the whole tenant.</param>
 /// <param name="Messages">The number of messages that follow.</param>
 internal sealed record BackupStart(
-    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages,
-    SavedPolicy? TenantPolicy = null);
+    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages);
 
-/// <param name="RequiresSecondFactor">1 if the tenant chose the requirement, and 2 if the host imposed it.</param>
-internal sealed record SavedTenant(
-    long Id, string Name, TenantTerms Terms, MailboxLimits Limits, int RequiresSecondFactor)
+internal sealed record SavedTenant(long Id, string Name, SavedSettings Settings, SavedScript[] Scripts);
+
+internal sealed record SavedDomain(long Id, string Name, SavedSettings Settings);
+
+internal sealed record SavedUser(long Id, string LocalPart, bool IsSuspended, SavedSettings Settings)
 {
-    public SavedScript[] Scripts { get; init; } = [];
-}
-
-internal sealed record SavedDomain(
-    long Id, string Name, MailboxLimits Limits, bool WasClaimed = false, string? Relay = null);
-
-/// <summary>The columns of the account's row that hold passwords.</summary>
-internal sealed record SavedPasswords(
-    byte[]? Salt, int? Iterations, byte[]? StoredKey, byte[]? ServerKey, string? ForeignHash, string? AppPasswords,
-    long Version);
-
-internal sealed record SavedUser(
-    long Id, string LocalPart, bool IsSuspended, bool HasSecondFactor, SavedPasswords Passwords, MailboxLimits Limits)
-{
-    public bool IsSuspendedByHost { get; init; }
-
-    public SavedPolicy? Policy { get; init; }
+    /// <summary>The addresses of the same tenant that the settings and scripts name.</summary>
+    public SavedTarget[] Addresses { get; init; } = [];
 
     public SavedTarget[] Forwarding { get; init; } = [];
-
-    public SavedReply? Reply { get; init; }
 
     public SavedScript[] Scripts { get; init; } = [];
 
     public SavedFolder[] Folders { get; init; } = [];
 }
-
-internal sealed record SavedReply(string Subject, string Text, long Starts, long Ends);
 
 internal sealed record SavedFolder(int Id, string Name, string? SpecialUse, bool IsSubscribed);
 

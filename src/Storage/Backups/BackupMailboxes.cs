@@ -5,8 +5,10 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Backups;
 
@@ -86,21 +88,26 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         var subscriptions = schema.Has("subscription.name")
             ? "(SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = folder.name)"
             : "1";
+        var settings = await SettingsReader.ReadAsync(session, new(OwnerKind.User, user.Id, user.LocalPart), schema)
+            .ConfigureAwait(false);
+        var scripts = await SavedScripts.ReadAsync(session, schema, SieveOwner.Of(new MailboxId(user.Id)))
+            .ConfigureAwait(false);
+        var named = settings.Find(OwnerKind.User, static column => column.IsAddress)
+            .Select(static cell => cell.Row[cell.Column.Name]).Union(scripts.SelectMany(SavedScripts.AddressesIn))
+            .Where(static text => text.Contains('@', StringComparison.Ordinal));
         return user with
         {
-            Policy = await SavedPolicy.OfUserAsync(session, schema, user.Id).ConfigureAwait(false),
+            Settings = settings,
+            Addresses = Array.FindAll(
+                await SavedTargets.IdentifyAsync(session, domain, named).ConfigureAwait(false),
+                static target => target.Domain != 0),
             Forwarding = await SavedTargets.IdentifyAsync(
                 session, domain,
                 await session.ListAsync(
                     "SELECT target FROM alias_target WHERE domain = $1 AND folded = $2 ORDER BY position",
                     static row => row.Text(0), domain.Id, Folded.LocalPart(user.LocalPart)).ConfigureAwait(false))
                 .ConfigureAwait(false),
-            Reply = !schema.Has("auto_reply.text") ? null : await session.FindAsync(
-                "SELECT subject, text, starts, ends FROM auto_reply WHERE mailbox = $1",
-                static row => new SavedReply(row.Text(0), row.Text(1), row.Number(2), row.Number(3)), user.Id)
-                .ConfigureAwait(false),
-            Scripts = await SavedScripts.ReadAsync(session, schema, SieveOwner.Of(new MailboxId(user.Id)))
-                .ConfigureAwait(false),
+            Scripts = scripts,
             Folders =
             [
                 .. await session.ListAsync(

@@ -3,8 +3,9 @@ using System.Runtime.CompilerServices;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Backups;
 
@@ -69,14 +70,13 @@ internal sealed class BackupReader : IAsyncDisposable
     {
         var (mailboxes, isWhole) = (new BackupMailboxes(_backup, _schema), selection.Start.Mailbox is null);
         yield return new(new(Start: selection.Start));
-        foreach (var domain in await ListAsync(
-            $"SELECT id, name, {_schema.Limits("domain")}, {_schema.Number("domain.was_claimed", "0")}, "
-            + $"{(_schema.Has("domain_setting.value") ? DirectoryReads.RelayOfDomain : "NULL")} FROM domain "
-            + $"WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",
-            static row => new SavedDomain(
-                row.Number(0), row.Text(1), Limits(row, 2), row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6)),
+        foreach (var owner in await ListAsync(
+            $"SELECT id, name FROM domain WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",
+            static row => new SettingsOwner(OwnerKind.Domain, row.Number(0), row.Text(1)),
             cancellationToken, isWhole ? selection.Start.Tenant.Id : selection.Domain).ConfigureAwait(false))
         {
+            var domain = new SavedDomain(
+                owner.Id, owner.Name, await ReadSettingsAsync(owner, cancellationToken).ConfigureAwait(false));
             yield return new(new(Domain: domain));
             for (var after = ""; after is not null;)
             {
@@ -123,22 +123,8 @@ internal sealed class BackupReader : IAsyncDisposable
 
     private static long Id(ISqlRow row) => row.Number(0);
 
-    private static MailboxLimits Limits(ISqlRow row, int first) =>
-        new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));
-
-    private static SavedUser User(ISqlRow row)
-    {
-        var passwords = new SavedPasswords(
-            Octets(4), (int?)row.NumberOrNull(5), Octets(6), Octets(7), Text(8), Text(9), row.Number(10));
-        return new(row.Number(0), row.Text(1), row.Number(2) != 0, row.Number(3) != 0, passwords, Limits(row, 11))
-        {
-            IsSuspendedByHost = row.Number(14) != 0,
-        };
-
-        byte[]? Octets(int column) => row.IsNull(column) ? null : row.Octets(column);
-
-        string? Text(int column) => row.IsNull(column) ? null : row.Text(column);
-    }
+    private ValueTask<SavedSettings> ReadSettingsAsync(SettingsOwner owner, CancellationToken cancellationToken) =>
+        _backup.ReadAsync(session => SettingsReader.ReadAsync(session, owner, _schema), cancellationToken);
 
     /// <param name="column">The column of the table "account" whose value selects the accounts to count.</param>
     private async Task<BackupStart> StartAsync(
@@ -151,40 +137,23 @@ internal sealed class BackupReader : IAsyncDisposable
         var scripts = await _backup.ReadAsync(
             session => SavedScripts.ReadAsync(session, _schema, SieveOwner.Of(new TenantId(tenant))), cancellationToken)
             .ConfigureAwait(false);
+        var settings =
+            await ReadSettingsAsync(new(OwnerKind.Tenant, tenant, ""), cancellationToken).ConfigureAwait(false);
         return (await ListAsync(
             $"SELECT {history}, (SELECT next FROM id_block WHERE kind = 'account'), "
-            + $"(SELECT {count} ON m.mailbox = a.id WHERE a.{column} = $2), name, "
-            + $"{_schema.Number("tenant.is_suspended", "0")}, {_schema.Number("tenant.total_octets")}, "
-            + $"{_schema.Number("tenant.users_max")}, {_schema.Number("tenant.dmarc", "1")}, "
-            + $"{_schema.Number("tenant.search_index", "1")}, {_schema.Number("tenant.requires_second_factor", "0")}, "
-            + $"{_schema.Limits("tenant")} FROM tenant WHERE id = $1",
-            row =>
-            {
-                var terms = new TenantTerms(
-                    row.Number(4) != 0, row.NumberOrNull(5), (int?)row.NumberOrNull(6), (DmarcAction)row.Number(7),
-                    row.Number(8) != 0);
-                return new BackupStart(
-                    row.Text(0), row.Number(1),
-                    new(tenant, row.Text(3), terms, Limits(row, 10), (int)row.Number(9)) { Scripts = scripts },
-                    mailbox, row.Number(2));
-            },
-            cancellationToken, tenant, value).ConfigureAwait(false))[0] with
-        {
-            TenantPolicy = await _backup.ReadAsync(
-                session => SavedPolicy.OfTenantAsync(session, _schema, tenant), cancellationToken)
-                .ConfigureAwait(false),
-        };
+            + $"(SELECT {count} ON m.mailbox = a.id WHERE a.{column} = $2), name FROM tenant WHERE id = $1",
+            row => new BackupStart(
+                row.Text(0), row.Number(1), new(tenant, row.Text(3), settings, scripts), mailbox, row.Number(2)),
+            cancellationToken, tenant, value).ConfigureAwait(false))[0];
     }
 
     /// <param name="only">The id of the one account to list, or 0 for all.</param>
     private ValueTask<ImmutableArray<SavedUser>> ListUsersAsync(
         SavedDomain domain, long only, string after, CancellationToken cancellationToken) => ListAsync(
-        $"SELECT id, local_part, CAST(suspended AS integer), {_schema.Number("account.has_second_factor", "0")}, salt, "
-        + $"iterations, stored_key, server_key, {_schema.Text("account.foreign_hash")}, "
-        + $"{_schema.Text("account.app_passwords")}, credential_version, {_schema.Limits("account")}, "
-        + $"{_schema.Number("account.suspended_by_host", "CAST(suspended AS integer)")} FROM account "
+        "SELECT id, local_part, CAST(suspended AS integer) FROM account "
         + $"WHERE {(only == 0 ? "domain" : "id")} = $1 AND folded > $2 ORDER BY folded LIMIT $3",
-        User, cancellationToken, only == 0 ? domain.Id : only, after, UsersPerPage);
+        static row => new SavedUser(row.Number(0), row.Text(1), row.Number(2) != 0, []), cancellationToken,
+        only == 0 ? domain.Id : only, after, UsersPerPage);
 
     /// <summary>Leaves out the forwarding of users, which is restored only together with its user.</summary>
     private ValueTask<SavedAlias[]> ListAliasesAsync(

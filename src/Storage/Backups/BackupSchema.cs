@@ -30,8 +30,4 @@ internal sealed class BackupSchema(HashSet<string> columns)
     public string Text(string column) => Has(column) ? column : "NULL";
 
     public string Number(string column, string preset = "NULL") => $"CAST({(Has(column) ? column : preset)} AS bigint)";
-
-    /// <summary>The three columns of <see cref="Shared.Mailboxes.MailboxLimits"/>.</summary>
-    public string Limits(string table) => string.Join(
-        ", ", Number($"{table}.storage_octets"), Number($"{table}.warning_percent"), Number($"{table}.retention_days"));
 }

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Backups;
 
@@ -10,44 +13,86 @@ namespace MailCluster.Storage.Backups;
 /// <param name="Record">Null if the entry is left out.</param>
 /// <param name="Obstacle">Why it is left out.</param>
 internal sealed record Placed<T>(T? Record, bool IsNew = false, string? Obstacle = null)
-    where T : class;
+    where T : class
+{
+    /// <summary>The entry is missing, and the operator does not want it back.</summary>
+    public bool StaysRemoved { get; init; }
+
+    public SettingNote[] Notes { get; init; } = [];
+
+    /// <summary>The local parts of the aliases that returned together with a removed domain's first user.</summary>
+    public ImmutableArray<string> Aliases { get; init; } = [];
+}
+
+/// <summary>The account that gets a saved user's mail.</summary>
+internal sealed record RestoredUser(MailboxId Mailbox, string Address)
+{
+    public static RestoredUser Of(AccountRecord account) => new(account.Id.Mailbox, account.Address);
+}
 
 /// <summary>
 /// Finds the tenant, domains and users of one backup in the running store, and adds those that are missing. It never
 /// changes an entry that exists. In a backup of this same store, ids identify what has been renamed since.
 /// </summary>
-internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, BackupStart start, bool isSameStore)
+/// <remarks>A dry run takes the same steps without writing, and gives new entries an id that no row has.</remarks>
+/// <param name="revives">If false, nothing that is missing is added.</param>
+internal sealed class DirectoryRestore(
+    ISqlEngine engine, TimeProvider time, BackupStart start, bool isSameStore, WriteOptions options, bool revives)
 {
     private const string GivenAway =
         "the address was given to a new user. If that is the same person, use \"mailbox restore-backup\"";
 
-    private const string SetLimits = "SET storage_octets = $2, warning_percent = $3, retention_days = $4 WHERE id = $1";
+    private const string AliasTable = "alias";
 
-    private const string SetPasswords =
-        "UPDATE account SET salt = $2, iterations = $3, stored_key = $4, server_key = $5, foreign_hash = $6, "
-        + "app_passwords = $7, credential_version = credential_version + $8, suspended = $9, "
-        + "suspended_by_host = $10, restored_from = $11 WHERE id = $1";
+    /// <summary>A removed domain's aliases have the same negated id as its accounts.</summary>
+    private const string ListHiddenAliases =
+        "SELECT l.local_part FROM account a JOIN alias l ON l.domain = a.domain WHERE a.id = $1 AND a.domain < 0";
+
+    /// <summary>The users that a dry run would have added so far.</summary>
+    private long _plannedUsers;
+
+    /// <summary>The declared columns of the current domain's aliases, which are added after the domain.</summary>
+    private ILookup<string?, SavedRow>? _aliasRows;
 
     public static async Task<DirectoryRestore> OpenAsync(
-        ISqlEngine engine, TimeProvider time, BackupStart start, CancellationToken cancellationToken) => new(
+        ISqlEngine engine, TimeProvider time, BackupStart start, WriteOptions options, bool revives,
+        CancellationToken cancellationToken) => new(
         engine, time, start,
         start.History == await engine.ReadAsync(
             static session => session.FindAsync(
                 "SELECT id FROM history ORDER BY number DESC LIMIT 1", static row => row.Text(0)),
-            cancellationToken).ConfigureAwait(false));
+            cancellationToken).ConfigureAwait(false),
+        options, revives);
 
     /// <summary>True if the account is the one that was saved, so that its folders have the same ids.</summary>
-    public bool IsSame(SavedUser saved, AccountRecord user) => isSameStore && saved.Id == user.Id.Value;
+    public bool IsSame(SavedUser saved, RestoredUser user) => isSameStore && saved.Id == user.Mailbox.Value;
 
     /// <summary>Returns the tenant's id, or null if it does not exist yet.</summary>
     public ValueTask<TenantId?> FindTenantAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(FindTenantAsync, cancellationToken);
 
     /// <summary>Adds the tenant if it is missing.</summary>
-    public Task<TenantId> PlaceTenantAsync(CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            PlaceTenantAsync, _ => start.Tenant.Scripts.Length > 0 ? ChangeNotice.Everything : default,
-            cancellationToken);
+    public Task<Placed<TenantRecord>> PlaceTenantAsync(CancellationToken cancellationToken) => ChangeAsync(
+        PlaceTenantAsync, static placed => placed.IsNew ? ChangeNotice.Everything : default, cancellationToken);
+
+    /// <summary>Returns the saved settings that an existing entry lacks.</summary>
+    public async ValueTask<string[]> CompareAsync(
+        SettingsOwner owner, SavedSettings settings, CancellationToken cancellationToken) =>
+    [
+        .. (await engine.ReadAsync(
+            session => new SettingsWriter(session, owner, options with { IsDryRun = true }).WriteAsync(settings),
+            cancellationToken).ConfigureAwait(false))
+            .Where(static note => note.Problem is null).Select(static note => note.Setting),
+    ];
+
+    /// <summary>Returns the present names of the addresses that were renamed, by their folded saved names.</summary>
+    public async ValueTask<Dictionary<string, string>> FindRenamedAsync(
+        TenantId tenant, SavedTarget[] saved, CancellationToken cancellationToken) => saved.Length == 0 ? [] : saved
+        .Zip(await engine.ReadAsync(session => AddressesAsync(session, tenant, saved), cancellationToken)
+            .ConfigureAwait(false))
+        .Where(static pair => pair.First.Address != pair.Second)
+        .GroupBy(static pair => DomainName.FoldAddress(pair.First.Address), static pair => pair.Second)
+        .ToDictionary(static names => names.Key, static names => names.First());
 
     /// <summary>
     /// Returns the saved account under its present address, or null if it is gone or cannot be known.
@@ -59,79 +104,101 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
             : null;
 
     /// <summary>Adds the domain, and its tenant, if it is missing.</summary>
-    public Task<Placed<DomainRecord>> PlaceAsync(SavedDomain domain, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
+    public Task<Placed<DomainRecord>> PlaceAsync(SavedDomain domain, CancellationToken cancellationToken)
+    {
+        _ = domain.Settings.Remove(AliasTable, out var rows);
+        _aliasRows = rows?.ToLookup(static row => row.GetValueOrDefault("folded"));
+        return ChangeAsync(
             session => PlaceAsync(session, domain),
             static placed => placed.IsNew ? ChangeNotice.Everything : default, cancellationToken);
+    }
 
     /// <summary>Adds the user if the address is free. A removed user who is still kept comes back instead.</summary>
-    public Task<Placed<AccountRecord>> PlaceAsync(
-        SavedUser user, Placed<DomainRecord> domain, CancellationToken cancellationToken) => engine.ChangeAsync(
+    public Task<Placed<RestoredUser>> PlaceAsync(
+        SavedUser user, Placed<DomainRecord> domain, CancellationToken cancellationToken) => ChangeAsync(
         session => PlaceAsync(session, user, domain.Record!, domain.IsNew),
         placed => placed.IsNew ? new ChangeNotice(user.Scripts.Length > 0 ? "" : domain.Record!.Name, Limits: true)
             : default,
         cancellationToken);
 
-    /// <summary>Adds the aliases whose names are free, and returns their number.</summary>
+    /// <summary>Returns the local parts of the aliases that are missing, and adds them if that is wanted.</summary>
     /// <param name="adding">Receives their names before the commit.</param>
-    public Task<int> AddAsync(
+    public Task<string[]> AddAsync(
         SavedAlias[] aliases, DomainRecord domain, Action<string[]> adding, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
+        ChangeAsync(
             async session =>
             {
                 var taken = await session.TakenNamesAsync(
                     domain.Id, [.. aliases.Select(static alias => Folded.LocalPart(alias.LocalPart))])
                     .ConfigureAwait(false);
                 var free = aliases.Where(alias => taken.Add(Folded.LocalPart(alias.LocalPart))).ToArray();
-                List<(string, ImmutableArray<string>)> rows = [];
-                foreach (var (name, targets) in free)
+                var names = Array.ConvertAll(free, static alias => alias.LocalPart);
+                if (revives && !options.IsDryRun)
                 {
-                    rows.Add((name, await AddressesAsync(session, domain.Tenant, targets).ConfigureAwait(false)));
+                    await InsertAsync(session, domain, free).ConfigureAwait(false);
+                    adding(names);
                 }
 
-                await session.InsertAliasesAsync(domain.Id, rows).ConfigureAwait(false);
-                adding(Array.ConvertAll(free, static alias => alias.LocalPart));
-                return free.Length;
+                return names;
             },
-            added => new ChangeNotice(added > 0 ? domain.Name : null), cancellationToken);
+            names => new ChangeNotice(names.Length > 0 ? domain.Name : null), cancellationToken);
 
-    private static ValueTask<int> SetLimitsAsync(ISqlSession session, string table, long id, MailboxLimits limits) =>
-        session.RunAsync(
-            $"UPDATE {table} {SetLimits}", id, limits.StorageOctets, limits.WarningPercent, limits.RetentionDays);
+    private Task<T> ChangeAsync<T>(
+        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
+        options.IsDryRun
+            ? engine.ReadAsync(change, cancellationToken).AsTask()
+            : engine.ChangeAsync(change, notice, cancellationToken);
+
+    private ValueTask<SettingNote[]> WriteAsync(ISqlSession session, SettingsOwner owner, SavedSettings settings)
+    {
+        settings.Decrypt(owner.Kind, options.Secrets);
+        return new SettingsWriter(session, owner, options).WriteAsync(settings);
+    }
+
+    private async ValueTask InsertAsync(ISqlSession session, DomainRecord domain, SavedAlias[] aliases)
+    {
+        List<(string, ImmutableArray<string>)> rows = [];
+        List<SavedRow> columns = [];
+        foreach (var (name, targets) in aliases)
+        {
+            rows.Add((name, await AddressesAsync(session, domain.Tenant, targets).ConfigureAwait(false)));
+            columns.AddRange(_aliasRows?[Folded.LocalPart(name)] ?? []);
+        }
+
+        await session.InsertAliasesAsync(domain.Id, rows).ConfigureAwait(false);
+        _ = await WriteAsync(
+            session, new(OwnerKind.Domain, domain.Id.Value, domain.Name), new() { [AliasTable] = columns })
+            .ConfigureAwait(false);
+    }
 
     private ValueTask<ImmutableArray<string>> AddressesAsync(
         ISqlSession session, TenantId tenant, SavedTarget[] targets) => isSameStore
         ? SavedTargets.FollowAsync(session, tenant, targets)
         : new(targets.Select(static target => target.Address).ToImmutableArray());
 
-    private async ValueTask SetAsync(ISqlSession session, AccountRecord account, SavedUser user)
+    /// <param name="postmaster">The account that came with a new domain, if the user is its postmaster.</param>
+    /// <returns>The id of the account.</returns>
+    private async ValueTask<long> InsertAsync(
+        ISqlSession session, DomainRecord domain, SavedUser user, AccountRecord? postmaster)
     {
-        var (id, saved) = (account.Id.Value, user.Passwords);
+        if (postmaster is null)
+        {
+            await session.InsertAccountsAsync(domain, [new(user.LocalPart)], time.GetUtcNow()).ConfigureAwait(false);
+        }
+
+        var account = await session.FindAccountAsync(user.LocalPart, domain.Name).ConfigureAwait(false)
+            ?? throw new StoreUnavailableException($"{domain.Name} was renamed or removed during the restore.");
         _ = await session.RunAsync(
-            SetPasswords, id, saved.Salt, saved.Iterations, saved.StoredKey, saved.ServerKey, saved.ForeignHash,
-            saved.AppPasswords, saved.Version, user.IsSuspended, user.IsSuspendedByHost ? 1L : 0L,
+            "UPDATE account SET suspended = $2, restored_from = $3 WHERE id = $1", account.Id.Value, user.IsSuspended,
             isSameStore ? user.Id : 0L).ConfigureAwait(false);
-        _ = await SetLimitsAsync(session, "account", id, user.Limits).ConfigureAwait(false);
         if (user.Forwarding.Length > 0
             && await session.FindAliasAsync(account.LocalPart, account.DomainName).ConfigureAwait(false) is null)
         {
-            var targets = await AddressesAsync(session, account.Tenant, user.Forwarding).ConfigureAwait(false);
-            await session.InsertAliasesAsync(account.Domain, [(account.LocalPart, targets)]).ConfigureAwait(false);
-        }
-
-        if (user.Policy is { } policy)
-        {
-            await policy.InsertAsync(session, account.Id.Mailbox).ConfigureAwait(false);
+            await InsertAsync(session, domain, [new(account.LocalPart, user.Forwarding)]).ConfigureAwait(false);
         }
 
         await SavedScripts.InsertAsync(session, SieveOwner.Of(account.Id.Mailbox), user.Scripts).ConfigureAwait(false);
-        if (user.Reply is { } reply)
-        {
-            _ = await session.RunAsync(
-                "INSERT INTO auto_reply (mailbox, subject, text, starts, ends) VALUES ($1, $2, $3, $4, $5) "
-                + "ON CONFLICT DO NOTHING", id, reply.Subject, reply.Text, reply.Starts, reply.Ends)
-                .ConfigureAwait(false);
-        }
+        return account.Id.Value;
     }
 
     private async ValueTask<TenantId?> FindTenantAsync(ISqlSession session) =>
@@ -139,28 +206,29 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
         : await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(start.Tenant.Name))
             .ConfigureAwait(false) is { } named ? new TenantId(named) : null;
 
-    private async ValueTask<TenantId> PlaceTenantAsync(ISqlSession session)
+    private async ValueTask<Placed<TenantRecord>> PlaceTenantAsync(ISqlSession session)
     {
+        var (saved, id) = (start.Tenant, SettingsOwner.Absent);
         if (await FindTenantAsync(session).ConfigureAwait(false) is { } found)
         {
-            return found;
+            return new(await session.FindTenantAsync(found).ConfigureAwait(false));
         }
 
-        var (saved, terms) = (start.Tenant, start.Tenant.Terms);
-        var id = await session.InsertTenantAsync(saved.Name).ConfigureAwait(false);
-        if (start.TenantPolicy is { } policy)
+        if (!revives)
         {
-            await policy.InsertAsync(session, new TenantId(id)).ConfigureAwait(false);
+            return new(Record: null) { StaysRemoved = true };
         }
 
-        _ = await session.RunAsync(
-            "UPDATE tenant SET is_suspended = $2, total_octets = $3, users_max = $4, dmarc = $5, search_index = $6, "
-            + "requires_second_factor = $7 WHERE id = $1",
-            id, terms.IsSuspended ? 1 : 0, terms.TotalOctets, terms.UsersMax, (int)terms.Dmarc,
-            terms.HasSearchIndex ? 1 : 0, saved.RequiresSecondFactor).ConfigureAwait(false);
-        _ = await SetLimitsAsync(session, "tenant", id, saved.Limits).ConfigureAwait(false);
-        await SavedScripts.InsertAsync(session, SieveOwner.Of(new TenantId(id)), saved.Scripts).ConfigureAwait(false);
-        return new(id);
+        if (!options.IsDryRun)
+        {
+            id = await session.InsertTenantAsync(saved.Name).ConfigureAwait(false);
+            await SavedScripts.InsertAsync(session, SieveOwner.Of(new TenantId(id)), saved.Scripts)
+                .ConfigureAwait(false);
+        }
+
+        var notes = await WriteAsync(session, new(OwnerKind.Tenant, id, saved.Name), saved.Settings)
+            .ConfigureAwait(false);
+        return new(new(new(id), saved.Name), IsNew: true) { Notes = notes };
     }
 
     private async ValueTask<Placed<DomainRecord>> PlaceAsync(ISqlSession session, SavedDomain saved)
@@ -178,15 +246,24 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
                     : new(null, Obstacle: "the domain belongs to another tenant now");
         }
 
-        var tenant = await session.FindTenantAsync(await PlaceTenantAsync(session).ConfigureAwait(false))
+        if (!revives)
+        {
+            return new(Record: null) { StaysRemoved = true };
+        }
+
+        var tenant = await PlaceTenantAsync(session).ConfigureAwait(false);
+        var added = options.IsDryRun ? new DomainRecord(new(SettingsOwner.Absent), tenant.Record!.Id, saved.Name)
+            : await session.InsertDomainAsync(tenant.Record!.Name, saved.Name, time.GetUtcNow()).ConfigureAwait(false);
+
+        // A removed domain that is still kept gets its own keys back with its users. The saved ones may be outdated.
+        if (await RemovedAccounts.FindAsync(session, ImportPlan.Postmaster, added).ConfigureAwait(false) is not null)
+        {
+            _ = saved.Settings.Remove(SecretColumns.DkimKey.Table);
+        }
+
+        var notes = await WriteAsync(session, new(OwnerKind.Domain, added.Id.Value, added.Name), saved.Settings)
             .ConfigureAwait(false);
-        var added = await session.InsertDomainAsync(tenant!.Name, saved.Name, time.GetUtcNow()).ConfigureAwait(false);
-        _ = await SetLimitsAsync(session, "domain", added.Id.Value, saved.Limits).ConfigureAwait(false);
-        _ = await session.RunAsync(
-            "UPDATE domain SET was_claimed = $2 WHERE id = $1", added.Id.Value, saved.WasClaimed ? 1L : 0L)
-            .ConfigureAwait(false);
-        _ = await DomainSettingStore.SetRelayAsync(session, added.Id, saved.Relay).ConfigureAwait(false);
-        return new(added, IsNew: true);
+        return new(added, IsNew: true) { Notes = start.Mailbox is null ? notes : [.. tenant.Notes, .. notes] };
     }
 
     /// <summary>
@@ -198,55 +275,61 @@ internal sealed class DirectoryRestore(ISqlEngine engine, TimeProvider time, Bac
         && await session.NumberAsync("SELECT id FROM account WHERE id = $1 AND restored_from = $2", account, saved.Id)
             .ConfigureAwait(false) is null;
 
-    private async ValueTask<Placed<AccountRecord>> PlaceAsync(
+    private async ValueTask<Placed<RestoredUser>> PlaceAsync(
         ISqlSession session, SavedUser user, DomainRecord domain, bool isNewDomain)
     {
-        var (now, isPostmaster) = (time.GetUtcNow(), Folded.LocalPart(user.LocalPart) == ImportPlan.Postmaster);
-        var found = await FindAsync().ConfigureAwait(false);
+        var isPostmaster = Folded.LocalPart(user.LocalPart) == ImportPlan.Postmaster;
+        var found = await session.FindAccountAsync(user.LocalPart, domain.Name).ConfigureAwait(false);
+        if (found is null && !revives)
+        {
+            return new(Record: null) { StaysRemoved = true };
+        }
+
         var isPresent = found is not null && !(isNewDomain && isPostmaster);
         if (isPresent && isSameStore && found!.Id.Value != user.Id && found.Id.Value < start.NextAccount)
         {
             return new(null, Obstacle: "another user has been renamed to this address");
         }
 
-        var holder = found?.Id.Value
-            ?? await RemovedAccounts.FindAsync(session, user.LocalPart, domain).ConfigureAwait(false);
-        if (!isPostmaster && holder is { } id && await IsSuccessorAsync(session, user, id).ConfigureAwait(false))
+        var removed = await RemovedAccounts.FindAsync(session, user.LocalPart, domain).ConfigureAwait(false);
+        if (!isPostmaster && (found?.Id.Value ?? removed) is { } id
+            && await IsSuccessorAsync(session, user, id).ConfigureAwait(false))
         {
             return new(null, Obstacle: GivenAway);
         }
 
         if (isPresent)
         {
-            return new(found);
+            return new(RestoredUser.Of(found!));
         }
 
-        if (await RemovedAccounts.RestoreAsync(session, user.LocalPart, domain.Name, now.ToUnixTimeMilliseconds())
-            .ConfigureAwait(false) == DirectoryChange.Done)
+        if (found is null && await session.IsNameInUseAsync(domain.Id, user.LocalPart).ConfigureAwait(false))
         {
-            return new(await FindAsync().ConfigureAwait(false), IsNew: true);
+            return new(null, Obstacle: "the address is an alias now");
         }
 
-        if (found is null)
+        if (!isPostmaster && await session.UsersLeftAsync(domain.Tenant).ConfigureAwait(false) <= _plannedUsers)
         {
-            if (await session.IsNameInUseAsync(domain.Id, user.LocalPart).ConfigureAwait(false))
-            {
-                return new(null, Obstacle: "the address is an alias now");
-            }
-
-            if (!isPostmaster && await session.UsersLeftAsync(domain.Tenant).ConfigureAwait(false) <= 0)
-            {
-                return new(null, Obstacle: "the tenant has reached its user limit");
-            }
-
-            await session.InsertAccountsAsync(domain, [new(user.LocalPart)], now).ConfigureAwait(false);
-            found = await FindAsync().ConfigureAwait(false)
-                ?? throw new StoreUnavailableException($"{domain.Name} was renamed or removed during the restore.");
+            return new(null, Obstacle: "the tenant has reached its user limit");
         }
 
-        await SetAsync(session, found, user).ConfigureAwait(false);
-        return new(found, IsNew: true);
+        _plannedUsers += options.IsDryRun && !isPostmaster ? 1 : 0;
+        var address = $"{user.LocalPart}@{domain.Name}";
+        if (removed is { } kept)
+        {
+            var aliases = await session.ListAsync(ListHiddenAliases, static row => row.Text(0), kept)
+                .ConfigureAwait(false);
+            if (options.IsDryRun || await RemovedAccounts.RestoreAsync(
+                session, user.LocalPart, domain.Name, time.GetUtcNow().ToUnixTimeMilliseconds())
+                .ConfigureAwait(false) == DirectoryChange.Done)
+            {
+                return new(new(new(kept), address), IsNew: true) { Aliases = aliases };
+            }
+        }
 
-        ValueTask<AccountRecord?> FindAsync() => session.FindAccountAsync(user.LocalPart, domain.Name);
+        var added = options.IsDryRun ? SettingsOwner.Absent
+            : await InsertAsync(session, domain, user, found).ConfigureAwait(false);
+        var notes = await WriteAsync(session, new(OwnerKind.User, added, address), user.Settings).ConfigureAwait(false);
+        return new(new(new(added), address), IsNew: true) { Notes = notes };
     }
 }

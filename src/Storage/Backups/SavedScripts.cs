@@ -1,3 +1,4 @@
+using System.Text;
 using MailCluster.Actors.Sieve;
 
 namespace MailCluster.Storage.Backups;
@@ -28,6 +29,11 @@ internal static class SavedScripts
                 .ConfigureAwait(false);
         }
     }
+
+    /// <summary>Returns the words of a script that look like an address, or like "@domain".</summary>
+    public static IEnumerable<string> AddressesIn(SavedScript script) => Encoding.UTF8.GetString(script.Content)
+        .Split(['"', '\\', ' ', '\t', '\r', '\n', '\0', '<', '>', ',', ':', '?', '*'])
+        .Where(static word => word.Contains('@', StringComparison.Ordinal)).Distinct();
 
     public static bool AreValid(SavedScript[]? scripts) => scripts is { Length: <= ScriptRules.ScriptsMax }
         && scripts.All(static script => script is not null && ScriptRules.CheckName(script.Name) is null

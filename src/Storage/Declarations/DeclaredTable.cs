@@ -74,6 +74,9 @@ internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerC
     /// <summary>A statement that updates derived data after rows were added for owner $1.</summary>
     public string? AfterCopy { get; init; }
 
+    /// <summary>Returns why this store cannot take a row, or null.</summary>
+    public Func<ISqlSession, SavedRow, ValueTask<string?>>? FindObstacle { get; init; }
+
     /// <summary>If set, a restore leaves the rows out for this reason, although an export has them.</summary>
     public string? NotRestoredBecause { get; init; }
 

@@ -65,7 +65,8 @@ internal static class DirectoryFeatures
                 static row => row["name"] is "dkim_algorithms" or "dkim_rotation_days" or "mta_sts_mode"
                     ? Authority.Tenant
                     : Authority.Trusted,
-                Text("name").Key(), Text("value", 65_536), Time("due").OrNull()))
+                Text("name").Key(), Text("value", 65_536), Time("due").OrNull())
+                with { FindObstacle = PolicyFeatures.FindMissingPoolAsync })
         {
             References = [DomainReferences.Relay, DomainReferences.Pools],
         },

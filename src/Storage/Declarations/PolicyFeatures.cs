@@ -60,6 +60,14 @@ internal static class PolicyFeatures
         },
     ];
 
+    /// <summary>Pools belong to the host, so another server may lack the one that a setting names.</summary>
+    public static async ValueTask<string?> FindMissingPoolAsync(ISqlSession session, SavedRow row) =>
+        SendingSetting.All.Any(setting => setting.Kind == SettingKind.Pool && setting.Name == row["name"])
+        && row["value"] != SendingSetting.None
+        && !await SourcePoolStore.ExistsAsync(session, row["value"]).ConfigureAwait(false)
+            ? $"this server has no pool {row["value"]}"
+            : null;
+
     private static DeclaredTable Senders(DeclaredTable table) =>
         (table with { RowsMax = SenderListStore.EntriesMax }).Copied(
             Authority.Tenant, Text("pattern").Key() with { IsAddress = true }, Flag("allows"), Time("added"));
@@ -71,5 +79,5 @@ internal static class PolicyFeatures
             || (setting.Kind == SettingKind.Switch && row["name"] == setting.Name))
             ? Authority.Tenant
             : Authority.Trusted,
-        Text("name").Key(), Text("value"));
+        Text("name").Key(), Text("value")) with { FindObstacle = FindMissingPoolAsync };
 }

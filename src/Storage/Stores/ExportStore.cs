@@ -9,7 +9,8 @@ namespace MailCluster.Storage.Stores;
 /// <param name="IsSuspended">The user's own state, whatever that of the tenant is.</param>
 /// <param name="StorageOctets">The mailbox's own quota: null if it is inherited, and -1 for none.</param>
 internal sealed record ExportedUser(
-    MailboxId Mailbox, string LocalPart, bool IsSuspended, long? StorageOctets, ScramKeys? Keys, string? ForeignHash);
+    MailboxId Mailbox, string LocalPart, bool IsSuspended, long? StorageOctets, ScramKeys? Keys, string? ForeignHash,
+    string? Name);
 
 /// <summary>The reads that only an export needs.</summary>
 internal sealed class ExportStore(ISqlEngine engine)
@@ -18,7 +19,7 @@ internal sealed class ExportStore(ISqlEngine engine)
 
     private const string Users =
         "SELECT id, local_part, CAST(suspended AS integer), storage_octets, salt, iterations, stored_key, server_key, "
-        + "foreign_hash FROM account WHERE ";
+        + "foreign_hash, display_name FROM account WHERE ";
 
     /// <param name="only">The one account to list, or null for all of the domain's.</param>
     public async IAsyncEnumerable<ExportedUser> ListUsersAsync(
@@ -54,6 +55,16 @@ internal sealed class ExportStore(ISqlEngine engine)
             row => new DomainRecord(new(row.Number(0)), tenant, row.Text(1)), tenant.Value),
         cancellationToken);
 
+    /// <param name="only">The one account to count, or null for all of the tenant's.</param>
+    public async ValueTask<(long Mailboxes, long Messages, long Octets)> CountAsync(
+        TenantId tenant, AccountId? only, CancellationToken cancellationToken) => (await engine.ReadAsync(
+        session => session.ListAsync(
+            "SELECT count(DISTINCT a.id), CAST(coalesce(sum(f.messages), 0) AS bigint), "
+            + "CAST(coalesce(sum(f.octets), 0) AS bigint) FROM account a JOIN folder f ON f.mailbox = a.id "
+            + $"WHERE a.{(only is null ? "tenant" : "id")} = $1",
+            static row => (row.Number(0), row.Number(1), row.Number(2)), only?.Value ?? tenant.Value),
+        cancellationToken).ConfigureAwait(false))[0];
+
     /// <summary>Returns the POP3 unique-ids that came from another server, by message number.</summary>
     public async ValueTask<Dictionary<long, string>> ListForeignUniqueIdsAsync(
         MailboxId mailbox, CancellationToken cancellationToken) => (await engine.ReadAsync(
@@ -67,5 +78,5 @@ internal sealed class ExportStore(ISqlEngine engine)
         row.IsNull(6)
             ? null
             : new ScramKeys([.. row.Octets(4)], (int)row.Number(5), [.. row.Octets(6)], [.. row.Octets(7)]),
-        row.IsNull(8) ? null : row.Text(8));
+        row.IsNull(8) ? null : row.Text(8), row.IsNull(9) ? null : row.Text(9));
 }

@@ -20,6 +20,12 @@ internal static class SavedAppPasswords
             saved.LastUsed is { } used ? DateTimeOffset.FromUnixTimeMilliseconds(used) : null)),
     ];
 
+    /// <exception cref="JsonException">The text is not a list of app passwords.</exception>
+    /// <exception cref="ArgumentException">A time is out of range.</exception>
+    public static bool IsValid(string json) => Parse(json).TrueForAll(static saved => saved is
+        { Name: not null, StoredKey.Length: ScramSha256.KeyOctets, ServerKey.Length: >= ScramSha256.KeyOctets })
+        && Read(json, [], 1).Length is > 0 and <= AppPassword.CountMax;
+
     /// <summary>Returns null for an empty list, which is how the column stores it.</summary>
     public static string? Write(ImmutableArray<AppPassword> passwords) => passwords.IsEmpty ? null
         : JsonSerializer.Serialize(

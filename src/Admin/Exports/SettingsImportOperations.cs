@@ -1,0 +1,55 @@
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Transfers;
+
+namespace MailCluster.Admin.Exports;
+
+/// <summary>Applies one part of an export's settings to a tenant whose users have been imported.</summary>
+internal sealed class SettingsImportOperations(
+    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder)
+{
+    /// <summary>No part that <see cref="SettingsExport"/> writes has more.</summary>
+    private const int RowsMax = 3000;
+
+    public async Task<Outcome<SettingsImportView>> ImportAsync(
+        Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(import.Trust ? Permission.ChangeHost : Permission.ChangeTenant) ?? Check(import))
+            is { } refusal)
+        {
+            return refusal;
+        }
+
+        var tenant = await lookup.FindTenantAsync(caller, name, cancellationToken);
+        if (tenant is null && !(import.DryRun && caller.IsHost))
+        {
+            return Refusal.NotFound("tenant", name);
+        }
+
+        var target = new ImportTarget(tenant?.Id ?? new(SettingsOwner.Absent), tenant?.Name ?? name, import.Domains);
+        var authority = import.Trust ? Authority.Trusted : caller.IsHost ? Authority.Host : Authority.Tenant;
+        using var audit = caller.Audit("settings.import", target.Id, target.Name).Set("trust", null, import.Trust);
+        var notes = await store.ImportAsync(
+            target, import.Entries, new(authority, import.DryRun, secrets, SettingChecks.FindProblem),
+            all => audit.Set(
+                "settings", null,
+                all.Where(static note => note.Problem is null).Select(static note => $"{note.Owner}: {note.Setting}")
+                    .ToArray()),
+            cancellationToken);
+        responder.Changed();
+        return new SettingsImportView(notes);
+    }
+
+    /// <summary>The command line checks all parts with this before it imports anything.</summary>
+    public static Refusal? Check(SettingsImport import) =>
+        !import.Entries.All(static entry => entry?.Tables?.IsWellFormed() == true
+            && (entry.Domain is null ? entry.User is null : MailAddressText.DomainFault(entry.Domain) is null)
+            && (entry.User is null || MailAddressText.LocalPartFault(entry.User) is null))
+            ? Refusal.Invalid("The request", "An entry has a null, or an invalid domain or user.")
+        : import.Entries.Count > SettingsExport.EntriesPerPart || import.Entries.Sum(static each => each.Rows) > RowsMax
+            ? Refusal.Invalid(
+                "The request", $"A part may have {SettingsExport.EntriesPerPart} entries with {RowsMax} rows in all.")
+        : null;
+}

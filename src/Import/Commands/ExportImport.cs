@@ -1,0 +1,214 @@
+using System.Text.Json;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Domains;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Tenants;
+using MailCluster.Admin.UserImports;
+using MailCluster.Frontend.Admin;
+using MailCluster.Import.Users;
+using MailCluster.Shared.Text;
+using static System.FormattableString;
+
+namespace MailCluster.Import.Commands;
+
+/// <summary>One run of "import export". It keeps what exists, so a failed run can be repeated.</summary>
+/// <param name="tenant">The tenant that the operator has named, or null for the one in the export.</param>
+internal sealed class ExportImport(
+    AdminClient client, Terminal terminal, string root, string? tenant, bool isTrusted, bool isDryRun,
+    CancellationToken cancellationToken)
+{
+    /// <exception cref="SourceFault">The export cannot be read.</exception>
+    public async Task RunAsync(string? passphrase, int iterations)
+    {
+        var summary = ReadSummary(root);
+        var settings = new ExportedSettings(root, summary, passphrase);
+        var owner = tenant ?? summary.Tenant;
+        var isNew = owner is not null && await client.FindAsync(
+            $"tenants/{AdminClient.Escape(owner)}", TenantJson.Default.TenantView, cancellationToken) is null;
+
+        // If the export names its tenant, no row of users.csv can choose another one.
+        var users = await ImportUsersAsync(owner, iterations);
+        if (isNew && users.Count == 0 && !isDryRun)
+        {
+            await client.SendAsync(
+                HttpMethod.Post, "tenants", new(owner!), TenantJson.Default.NewTenant, cancellationToken);
+        }
+
+        await ImportScriptsAsync(users, owner, isSameTenant: isNew || tenant is null || tenant == summary.Tenant);
+        var skippedItems = await ImportCollectionsAsync(users);
+        if (summary.Tenant is null)
+        {
+            Warn("this export is from version 0.6.0, so it has no settings other than quotas, forwarding and filters.");
+        }
+        else if (isNew || isTrusted || tenant is not null)
+        {
+            string[] domains = [.. users.Select(static address => Split(address).Domain).Distinct()];
+            await settings.ImportAsync(
+                client, terminal, owner!, new([], domains, isTrusted, isDryRun), cancellationToken);
+        }
+        else
+        {
+            Warn($"the settings were not imported, because the tenant {owner} exists. If the export is really that "
+                + "tenant's, repeat the import with --tenant.");
+        }
+
+        var skipped = await ImportMailAsync(users, summary.Format == ExportSummary.Mbox);
+        if (isDryRun)
+        {
+            terminal.Line("This was a dry run. Nothing was changed.");
+        }
+
+        ImportScreen.Refuse(skipped);
+        ImportCollectionCommand.Refuse(skippedItems);
+    }
+
+    private static (string Name, string Domain) Split(string address)
+    {
+        var at = address.LastIndexOf('@');
+        return (address[..at], DomainName.Fold(address[(at + 1)..]));
+    }
+
+    private static ExportSummary ReadSummary(string root)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(
+                File.ReadAllText(Path.Combine(root, ExportNames.Summary)), ExportJson.Default.ExportSummary)
+                ?? throw new JsonException();
+        }
+        catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException or JsonException)
+        {
+            throw new SourceFault($"{ExportNames.Summary} is missing or damaged, so this is not a whole export.");
+        }
+    }
+
+    private void Warn(string text) => terminal.Error.WriteLine(SourceFiles.Visible($"Warning: {text}"));
+
+    /// <summary>Sends a large list in parts.</summary>
+    /// <returns>The addresses of the users.</returns>
+    private async Task<List<string>> ImportUsersAsync(string? owner, int iterations)
+    {
+        var files = new SourceFiles(Path.Combine(root, ExportNames.Users), Path.Combine(root, ExportNames.Aliases));
+        var list = new UserList(null);
+        ImportUsersCommand.ReadInto(list, files, null);
+        var clear = ImportUsersCommand.ClearPasswords(list);
+        ImportUsersCommand.Refuse(files, list.Faults);
+        var (users, aliases, kept, warnings) = (0, 0, 0, new List<ImportNote>(list.Warnings));
+        var rows = ImportUsersCommand.WithKeys(list.Users, clear, iterations, cancellationToken).ToArray();
+
+        // A dry run knows the targets of the aliases only if they are in the same request.
+        var empty = new NewImport([], [], owner, KeepsExisting: true, isDryRun);
+        foreach (var part in rows.Length + list.Aliases.Count <= ImportOperations.RowsMax
+            ? [empty with { Users = rows, Aliases = list.Aliases }]
+            : rows.Chunk(ImportOperations.RowsMax).Select(some => empty with { Users = some }).Concat(
+                list.Aliases.Chunk(ImportOperations.RowsMax).Select(some => empty with { Aliases = some })))
+        {
+            var result = await client.PostAsync(
+                "imports", part, UserImportJson.Default.NewImport, UserImportJson.Default.ImportView,
+                cancellationToken);
+            ImportUsersCommand.Refuse(
+                files, result.Faults, "No mail was imported. Correct this, and repeat the import.");
+            (users, aliases, kept) = (users + result.Users, aliases + result.Aliases, kept + result.Kept);
+            warnings.AddRange(result.Warnings);
+        }
+
+        warnings.ForEach(warning => terminal.Error.WriteLine($"Warning: {files.Describe(warning)}"));
+        terminal.Line(
+            Invariant($"{users:N0} users and {aliases:N0} aliases {(isDryRun ? "would be" : "were")} imported; ")
+            + Invariant($"{kept:N0} were there already."));
+        return list.Users.ConvertAll(static user => user.Address);
+    }
+
+    /// <summary>The tenant's script is not activated for another tenant, because it would affect others.</summary>
+    private async Task ImportScriptsAsync(List<string> users, string? owner, bool isSameTenant)
+    {
+        foreach (var address in users)
+        {
+            var (name, domain) = Split(address);
+            var directory = Path.Combine(root, ScriptExport.OfUser(ExportNames.OfMailbox(name, domain)));
+            await SendAsync(new(address), ScriptFiles.OfExport(directory));
+        }
+
+        if (ScriptFiles.OfExport(Path.Combine(root, ScriptExport.OfTenant)) is [_, ..] shared
+            && (owner is not null || users.Count > 0))
+        {
+            owner ??= isDryRun ? "of the export" : (await client.GetAsync(
+                $"domains/{AdminClient.Escape(Split(users[0]).Domain)}", DomainJson.Default.DomainView,
+                cancellationToken)).Tenant;
+            await SendAsync(
+                new(Tenant: owner), shared.ConvertAll(one => one with { IsActive = one.IsActive && isSameTenant }));
+        }
+
+        async Task SendAsync(SieveScope scope, List<SourceScript> scripts)
+        {
+            if (isDryRun)
+            {
+                scripts.ForEach(
+                    one => terminal.Line(SourceFiles.Visible($"Would import: the script {one.Name} of {scope}.")));
+                return;
+            }
+
+            var results = await ScriptImport.RunAsync(client, scope, scripts, isDryRun: false, cancellationToken);
+            foreach (var line in ScriptImport.Describe(results))
+            {
+                terminal.Line(SourceFiles.Visible($"{scope}: {line}"));
+            }
+        }
+    }
+
+    /// <returns>The number of items that were skipped.</returns>
+    private async Task<int> ImportCollectionsAsync(List<string> users)
+    {
+        var skipped = 0;
+        foreach (var address in users)
+        {
+            var (name, domain) = Split(address);
+            var path = Path.Combine(root, ExportNames.OfCollections(name, domain));
+            if (!isDryRun)
+            {
+                skipped += await ImportCollectionCommand.ImportExportedAsync(
+                    client, terminal, path, address, cancellationToken);
+            }
+            else if (Directory.Exists(path))
+            {
+                terminal.Line($"Would import: calendars and contacts of {address}.");
+            }
+        }
+
+        return skipped;
+    }
+
+    /// <returns>The number of messages that were skipped.</returns>
+    private async Task<long> ImportMailAsync(List<string> users, bool isMbox)
+    {
+        var (screen, skipped) = (new ImportScreen(terminal, isJson: false), 0L);
+        foreach (var address in users)
+        {
+            var (name, domain) = Split(address);
+            var path = Path.Combine(root, ExportNames.OfMailbox(name, domain));
+            if (!Directory.Exists(path))
+            {
+                terminal.Error.WriteLine($"Warning: the export has no mail for {address}: {path} is missing.");
+                continue;
+            }
+
+            var report = new ImportReport(address, path, isDryRun);
+            await screen.RunAsync(
+                client, report, isMbox ? Mboxes(path) : MaildirFolders.Open(path, null), cancellationToken);
+            screen.Show(report);
+            skipped += report.SkippedCount;
+        }
+
+        return skipped;
+    }
+
+    private static SourceFolder[] Mboxes(string directory) =>
+    [
+        .. from file in Directory.EnumerateFiles(directory, "*.mbox").Order(StringComparer.Ordinal)
+        let name = Path.GetFileNameWithoutExtension(file)
+        let messages = new MboxSource(file, MboxQuoting.Rd, takesUniqueIds: false) { ExportedFolder = name }
+        select FolderDetails.Read(Path.ChangeExtension(file, ExportNames.FolderDetails))
+            .ApplyTo(new(SourceFolder.NameOf(name.Split('.')), null, true, messages)),
+    ];
+}

@@ -1,0 +1,18 @@
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Declarations;
+
+namespace MailCluster.Storage.Transfers;
+
+/// <param name="Name">The name of the tenant or domain, or the address of the user.</param>
+internal sealed record SettingsOwner(OwnerKind Kind, long Id, string Name)
+{
+    /// <summary>In a dry run, the id of an owner that does not exist yet. No row has it.</summary>
+    public const long Absent = long.MaxValue;
+
+    /// <summary>Returns the value of the table's owner column.</summary>
+    public object ValueIn(DeclaredTable table) => !table.IsByName ? Id : Id == Absent ? "" : DomainName.ToAscii(Name);
+}
+
+/// <summary>What happened to a setting in an import or a restore.</summary>
+/// <param name="Problem">Why it was not applied, or null if it was.</param>
+internal sealed record SettingNote(string Owner, string Setting, string? Problem);

@@ -1,0 +1,89 @@
+using MailCluster.Shared;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
+
+namespace MailCluster.Storage.Transfers;
+
+/// <summary>The settings of one owner in an export. An owner with many rows has several entries.</summary>
+/// <param name="Domain">Null for the tenant's own settings.</param>
+/// <param name="User">The local part, or null for the settings of the domain or the tenant.</param>
+internal sealed record SettingsEntry(SavedSettings Tables, string? Domain = null, string? User = null)
+{
+    internal OwnerKind Kind => Domain is null ? OwnerKind.Tenant : User is null ? OwnerKind.Domain : OwnerKind.User;
+
+    internal int Rows => Tables.Values.Sum(static rows => rows.Count);
+}
+
+/// <summary>The tenant that receives an import.</summary>
+/// <param name="Id">Is <see cref="SettingsOwner.Absent"/> in a dry run for a new tenant.</param>
+/// <param name="Domains">All domains of the export.</param>
+internal sealed record ImportTarget(TenantId Id, string Name, IReadOnlyList<string> Domains);
+
+/// <summary>Reads the settings for an export, and writes those of an import.</summary>
+internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
+{
+    /// <summary>Returns the settings with their secrets in the clear.</summary>
+    public async ValueTask<SavedSettings> ReadAsync(SettingsOwner owner, CancellationToken cancellationToken)
+    {
+        var settings = await engine.ReadAsync(session => SettingsReader.ReadAsync(session, owner), cancellationToken)
+            .ConfigureAwait(false);
+        settings.Decrypt(owner.Kind, secrets);
+        return settings;
+    }
+
+    /// <summary>Applies the entries in one transaction. Owners outside the target are left out (I9).</summary>
+    /// <param name="committing">Receives the notes before the commit.</param>
+    public Task<List<SettingNote>> ImportAsync(
+        ImportTarget target, IReadOnlyList<SettingsEntry> entries, WriteOptions options,
+        Action<List<SettingNote>> committing, CancellationToken cancellationToken)
+    {
+        return options.IsDryRun ? engine.ReadAsync(RunAsync, cancellationToken).AsTask() : engine.ChangeAsync(
+            RunAsync, static notes => notes.Exists(static note => note.Problem is null)
+                ? ChangeNotice.Everything : default,
+            cancellationToken);
+
+        async ValueTask<List<SettingNote>> RunAsync(ISqlSession session)
+        {
+            List<SettingNote> notes = [];
+            foreach (var entry in entries)
+            {
+                var name = entry.Kind == OwnerKind.User ? $"{entry.User}@{entry.Domain}" : entry.Domain ?? target.Name;
+                if (await FindAsync(session, target, entry, options.IsDryRun).ConfigureAwait(false) is { } id)
+                {
+                    notes.AddRange(await new SettingsWriter(session, new(entry.Kind, id, name), options)
+                        .WriteAsync(entry.Tables).ConfigureAwait(false));
+                }
+                else
+                {
+                    notes.Add(new(name, "all settings", entry.Kind == OwnerKind.Tenant
+                        ? "they would also affect the tenant's other domains"
+                        : $"the tenant {target.Name} has no such user or domain"));
+                }
+            }
+
+            committing(notes);
+            return notes;
+        }
+    }
+
+    private static async ValueTask<long?> FindAsync(
+        ISqlSession session, ImportTarget target, SettingsEntry entry, bool isDryRun)
+    {
+        if (entry.Domain is not { } name)
+        {
+            var present = await session.ListAsync(
+                "SELECT name FROM domain WHERE tenant = $1", static row => DomainName.ToAscii(row.Text(0)),
+                target.Id.Value).ConfigureAwait(false);
+            return present.Except(target.Domains.Select(DomainName.ToAscii)).Any() ? null : target.Id.Value;
+        }
+
+        var domain = await session.FindDomainAsync(name).ConfigureAwait(false)
+            ?? await session.FindDomainAsync(ImportPlan.OtherForm(name)).ConfigureAwait(false);
+        long? id = domain is null || domain.Tenant != target.Id ? null
+            : entry.User is null ? domain.Id.Value
+            : await session.FindAccountAsync(entry.User, domain.Name).ConfigureAwait(false) is { } user
+                && user.Tenant == target.Id ? user.Id.Value : null;
+        return id ?? (isDryRun ? SettingsOwner.Absent : null);
+    }
+}

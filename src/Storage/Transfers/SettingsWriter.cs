@@ -1,0 +1,219 @@
+using System.Globalization;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
+using static System.FormattableString;
+
+namespace MailCluster.Storage.Transfers;
+
+/// <param name="Check">Applies the rules of the operations to a row. Returns what is wrong with it, or null.</param>
+internal sealed record WriteOptions(
+    Authority Authority, bool IsDryRun, SecretProtector Secrets, Func<DeclaredTable, SavedRow, string?> Check)
+{
+    public bool IsRestore { get; init; }
+}
+
+/// <summary>
+/// Adds the saved settings that one owner lacks, inside a directory transaction, and never replaces a value. The saved
+/// rows are untrusted: all names in the SQL come from the declarations, and the owner's id comes from the caller.
+/// </summary>
+internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, WriteOptions options)
+{
+    public const string Kept = "the present value differs, and is kept";
+
+    private readonly List<SettingNote> _notes = [];
+
+    private string NoSecrets => options.IsRestore
+        ? "this store's key does not decrypt the saved secrets, so set them again"
+        : "the secrets are missing, so set them again or use --with-secrets";
+
+    public async ValueTask<SettingNote[]> WriteAsync(SavedSettings settings)
+    {
+        NoteUnknown(settings);
+        foreach (var copied in CopiedTable.Of(owner.Kind))
+        {
+            if (!settings.TryGetValue(copied.Table.Name, out var rows))
+            {
+                continue;
+            }
+
+            if (copied.Table.Transfer == Transfer.Rows)
+            {
+                await AddRowsAsync(copied, rows).ConfigureAwait(false);
+                continue;
+            }
+
+            foreach (var row in rows)
+            {
+                await FillAsync(copied, row).ConfigureAwait(false);
+            }
+        }
+
+        return [.. _notes.Distinct()];
+    }
+
+    private static bool Differs(DeclaredColumn column, SavedRow saved, SavedRow present) =>
+        column is { IsCounter: false, Encryption: null } && saved.TryGetValue(column.Name, out var value)
+        && present.GetValueOrDefault(column.Name) != value;
+
+    private void Note(string setting, string? problem) => _notes.Add(new(owner.Name, setting, problem));
+
+    private void NoteUnknown(SavedSettings settings)
+    {
+        foreach (var (name, rows) in settings)
+        {
+            var parts = CopiedTable.Of(owner.Kind).Where(copied => copied.Table.Name == name).ToList();
+            var known = parts.SelectMany(static part => part.Columns).Select(static column => column.Name);
+            foreach (var unknown in parts.Count == 0 ? [name] : rows.SelectMany(static row => row.Keys)
+                .Except(known.Append(SavedRow.Withheld)).Select(column => $"{name}.{column}"))
+            {
+                Note(unknown, "this version does not import it");
+            }
+        }
+    }
+
+    private string? FindProblem(CopiedTable copied, SavedRow row) =>
+        options.IsRestore && copied.Table.NotRestoredBecause is { } reason ? reason
+        : Array.Exists(copied.WithheldIn(row), static column => !column.IsOptional) ? NoSecrets
+        : copied.FindInvalid(row) is { } invalid ? $"the value of \"{invalid}\" is not valid"
+        : copied.Table.AuthorityOf(row) <= options.Authority ? options.Check(copied.Table, row)
+        : options.Authority == Authority.Tenant ? "only the host may import it"
+        : "it is imported only with --trust";
+
+    private async ValueTask AddRowsAsync(CopiedTable copied, List<SavedRow> rows)
+    {
+        var table = copied.Table;
+        var present = (await SettingsReader.ListAsync(session, copied, null, table.Where, [owner.ValueIn(table)])
+            .ConfigureAwait(false)).DistinctBy(copied.KeyOf).ToDictionary(copied.KeyOf);
+        var before = present.Count;
+        if (table.IsIndivisible && rows.Exists(
+            row => before > 0 ? !present.ContainsKey(copied.KeyOf(row)) : row.ContainsKey(SavedRow.Withheld)))
+        {
+            Note(copied.Feature, before > 0 ? Kept : NoSecrets);
+            return;
+        }
+
+        foreach (var row in rows)
+        {
+            if (present.TryGetValue(copied.KeyOf(row), out var there))
+            {
+                if (Array.Exists(copied.Columns, column => Differs(column, row, there)))
+                {
+                    Note(copied.Describe(row), Kept);
+                }
+            }
+            else if ((FindProblem(copied, row) ?? (present.Count >= table.RowsMax
+                ? Invariant($"the limit of {table.RowsMax} entries is reached")
+                : await InsertAsync(copied, row).ConfigureAwait(false))) is { } problem)
+            {
+                Note(copied.Describe(row), problem);
+            }
+            else
+            {
+                present[copied.KeyOf(row)] = row;
+                Note(table.AuthorityOf(row) == Authority.Trusted ? copied.Describe(row) : copied.Feature, null);
+                Array.ForEach(copied.WithheldIn(row), column => Note($"{copied.Feature} ({column.Name})", NoSecrets));
+            }
+        }
+
+        if (present.Count > before && !options.IsDryRun && table.AfterCopy is { } update)
+        {
+            _ = await session.RunAsync(update, owner.Id).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>Why the row was not added, or null.</returns>
+    private async ValueTask<string?> InsertAsync(CopiedTable copied, SavedRow row)
+    {
+        var table = copied.Table;
+        var obstacle = table.FindObstacle is { } find ? await find(session, row).ConfigureAwait(false) : null;
+        if (obstacle is not null || options.IsDryRun)
+        {
+            return obstacle;
+        }
+
+        var values = new Dictionary<string, object?> { [table.OwnerColumn] = owner.ValueIn(table) };
+        foreach (var column in table.Columns)
+        {
+            if (column.NewValue is { } create)
+            {
+                values[column.Name] = create();
+            }
+            else if (column.Reason is null && row.TryGetValue(column.Name, out var text))
+            {
+                values[column.Name] = column.IdOfName is { } query
+                    ? await session.NumberAsync(query, owner.Id, text).ConfigureAwait(false)
+                    : ValueOf(column, text);
+            }
+        }
+
+        var parameters = string.Join(", ", Enumerable.Range(1, values.Count).Select(static n => Invariant($"${n}")));
+        return values.ContainsValue(null) ? "the entry that it belongs to is missing"
+            : await session.RunAsync(
+                $"INSERT INTO {table.Name} ({string.Join(", ", values.Keys)}) VALUES ({parameters}) "
+                + "ON CONFLICT DO NOTHING", [.. values.Values]).ConfigureAwait(false) == 0
+                ? "its name or its secret is already in use"
+                : null;
+    }
+
+    private async ValueTask FillAsync(CopiedTable copied, SavedRow row)
+    {
+        var (table, withheld) = (copied.Table, copied.WithheldIn(row));
+        var saved = Array.FindAll(copied.Columns, column => !column.IsKey && row.ContainsKey(column.Name));
+        if (saved.Length + withheld.Length == 0)
+        {
+            return;
+        }
+
+        if (copied.FindInvalid(row) is not null)
+        {
+            Note(copied.Describe(row), FindProblem(copied, row));
+            return;
+        }
+
+        object[] keys = [owner.ValueIn(table), .. copied.Keys.Select(key => ValueOf(key, row[key.Name]))];
+        var where = table.Where
+            + string.Concat(copied.Keys.Select(static (key, index) => Invariant($" AND {key.Name} = ${index + 2}")));
+        var found = await SettingsReader.ListAsync(session, copied, null, where, keys).ConfigureAwait(false);
+        var present = found.FirstOrDefault() ?? [];
+        if (Array.Exists(withheld, column => !column.IsCounter && !present.ContainsKey(column.Name)))
+        {
+            Note(copied.Feature, NoSecrets);
+            return;
+        }
+
+        if ((found.IsEmpty && !options.IsDryRun) || Array.Exists(saved, column => Differs(column, row, present)
+            && (present.ContainsKey(column.Name) || (table.IsIndivisible && HasOtherValues()))))
+        {
+            Note(copied.Describe(row), Kept);
+            if (table.IsIndivisible || found.IsEmpty)
+            {
+                return;
+            }
+        }
+
+        var missing = Array.FindAll(saved, column => column.IsCounter || !present.ContainsKey(column.Name));
+        if (Array.Exists(missing, static column => !column.IsCounter))
+        {
+            var problem = FindProblem(copied, row);
+            Note(copied.Feature, problem);
+            if (problem is null && !options.IsDryRun)
+            {
+                var sets = missing.Select((column, index) => $"{column.Name} = "
+                    + (column.IsCounter ? $"{column.Name} + " : "") + Invariant($"${keys.Length + index + 1}"));
+                _ = await session.RunAsync(
+                    $"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}",
+                    [.. keys, .. missing.Select(column => ValueOf(column, row[column.Name]))]).ConfigureAwait(false);
+            }
+        }
+
+        bool HasOtherValues() => Array.Exists(copied.Columns, column => Differs(column, present, row));
+    }
+
+    private object ValueOf(DeclaredColumn column, string text) => column switch
+    {
+        { Type: ColumnType.Number } => long.Parse(text, CultureInfo.InvariantCulture),
+        { Encryption: { } secret } => options.Secrets.Protect(secret, Convert.FromBase64String(text)),
+        { Type: ColumnType.Bytes } => Convert.FromBase64String(text),
+        _ => text,
+    };
+}
