@@ -79,6 +79,13 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "domains/put.test/rename", """{"name":"PUT.test","keepAlias":true}"""),
         ("POST", "domains/put.test/move", """{"tenant":"put"}"""),
         ("POST", "tenants/put/rename", """{"name":"PUT"}"""),
+        ("POST", "restores/preview", """{"backup":"b","tenant":"put","noRevive":true}"""),
+        ("POST", "tenants/none/export", """{"passphrase":"a long passphrase","format":"mbox","passwords":false}"""),
+        ("POST", "mailboxes/none@json.test/export", """{"passphrase":"a long passphrase"}"""),
+        ("POST", "tenants/json.test/settings/import", """
+            {"entries":[{"domain":"json.test","user":"ann","tables":{"account":[{"display_name":"A"}]}}],
+             "domains":["json.test"],"trust":true,"dryRun":true}
+            """),
         ("POST", "restores", """{"backup":"b","tenant":"put","mailbox":null}"""),
         ("POST", "tenants/t/directory/test", """{"user":"ann@json.test","password":"x"}"""),
         ("POST", "tenants/t/directory/sync", """{"dryRun":true,"confirm":1,"relink":false}"""),

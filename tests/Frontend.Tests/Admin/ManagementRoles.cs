@@ -35,8 +35,20 @@ internal static class ManagementRoles
             Path = "users/{address}/sessions/a-1",
         },
         new("GET mailboxes/{address}/export", Who.ChangeMailbox, "mailbox.export"),
+        new("GET mailboxes/{address}/export/preview", Who.ChangeMailbox),
+        new("GET tenants/{name}/export/preview", Who.ChangeTenant) { Path = "tenants/{tenant}/export/preview" },
+        new("POST mailboxes/{address}/export", Who.Host, "mailbox.export", """{"passphrase":"a long passphrase"}"""),
+        new("POST tenants/{name}/export", Who.Host, "tenant.export", """{"passphrase":"a long passphrase"}""")
+        {
+            Path = "tenants/{tenant}/export",
+        },
+        new("POST tenants/{name}/settings/import", Who.ChangeTenant, "settings.import", """
+            {"entries":[{"domain":"{domain}","user":"postmaster","tables":{"account":[{"display_name":"P"}]}}],
+             "domains":[]}
+            """) { Path = "tenants/{tenant}/settings/import" },
         new("GET tenants/{name}/export", Who.ChangeTenant, "tenant.export") { Path = "tenants/{tenant}/export" },
         new("GET backups", Who.ReadHost),
+        new("POST restores/preview", Who.Host, null, """{"backup":"none","tenant":"{tenant}"}""") { Status = 404 },
         new("GET restores", Who.ReadHost),
         new("GET restores/{id}", Who.ReadHost) { Path = "restores/1", Status = 404 },
         new("POST restores", Who.Host, null, """{"backup":"none","tenant":"{tenant}"}""") { Status = 404 },

@@ -84,9 +84,9 @@ public abstract class ExportSuite(ManagedNode node)
 
         await node.OkAsync($"export mailbox ann@{d}", path);
         var asked = await node.Service<ExportOperations>().OfTenantAsync(
-            new Caller(Role.TenantAdministrator, tenant!.Id, "test"), d, new(null, Passwords: true), Cancelled);
+            new Caller(Role.TenantAdministrator, tenant!.Id, "test"), d, new(null, Passwords: true), null, Cancelled);
 
-        Assert.Equal([$"\"ann@{d}\",,\"false\",,\"{d}\""], File.ReadAllLines(Path.Combine(path, "users.csv"))[1..]);
+        Assert.Equal([$"\"ann@{d}\",,\"false\",,\"{d}\","], File.ReadAllLines(Path.Combine(path, "users.csv"))[1..]);
         Assert.Equal(RefusalKind.Forbidden, asked.Refusal?.Kind);
         await node.RefusedAsync("is in use", $"export mailbox ann@{d}", path);
         File.Delete(Path.Combine(path, "export.json"));

@@ -12,7 +12,9 @@ internal static partial class PageTable
             new FormRow("rename", Who.Host, "name=new.{domain}"), new FormRow("move", Who.Host, "tenant={tenant}")),
         new("/tenant/rename?tenant={tenant}", Who.Host, new FormRow("rename", Who.Host, "name=new+{tenant}")),
         new("/tenant/export?tenant={tenant}", Who.Admins, new FormRow("export", Who.Admins, "format=maildir")),
-        new("/restores", Who.HostStaff, new FormRow("start", Who.Host, "backup=nightly.db&kind=tenant&name={tenant}"))
+        new("/restores", Who.HostStaff,
+            new FormRow("preview", Who.Host, "backup=nightly.db&kind=tenant&name={tenant}"),
+            new FormRow("start", Who.Host, "backup=nightly.db&kind=tenant&name={tenant}"))
         {
             Prepare = BackUp,
         },
