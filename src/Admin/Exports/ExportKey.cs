@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Shared.Text;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Admin.Exports;
@@ -17,7 +18,8 @@ internal sealed class ExportKey(string passphrase, byte[] salt)
 
     // Keyboards of different systems compose accented letters differently.
     private readonly byte[] _key = Rfc2898DeriveBytes.Pbkdf2(
-        Encoding.UTF8.GetBytes(passphrase.Normalize()), salt, Iterations, HashAlgorithmName.SHA256, SealedBox.KeyBytes);
+        Encoding.UTF8.GetBytes(CompatibilityComposition.Normalize(passphrase)), salt, Iterations,
+        HashAlgorithmName.SHA256, SealedBox.KeyBytes);
 
     public string Salt { get; } = Convert.ToBase64String(salt);
 
@@ -25,7 +27,7 @@ internal sealed class ExportKey(string passphrase, byte[] salt)
 
     public static bool IsValid(string passphrase) =>
         passphrase.Length is >= PassphraseLengthMin and <= PassphraseLengthMax
-        && !passphrase.EnumerateRunes().Any(static rune => Rune.IsControl(rune) || rune.Value is 0xFFFD or 0xFFFE);
+        && !passphrase.EnumerateRunes().Any(static rune => Rune.IsControl(rune) || rune.Value is 0xFFFD);
 
     /// <param name="file">The name in the export. It is authenticated, so that files cannot be exchanged.</param>
     public byte[] Seal(string file, byte[] content) => SealedBox.Seal(_key, content, Encoding.UTF8.GetBytes(file));

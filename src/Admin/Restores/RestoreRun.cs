@@ -22,6 +22,7 @@ internal sealed class RestoreRun(
     private readonly HashSet<string> _aliases = [];
 
     private volatile RestoreView _view = first;
+    private int _differences;
     private TenantId? _tenant;
     private SavedDomain? _savedDomain;
     private Placed<DomainRecord>? _domain;
@@ -160,9 +161,13 @@ internal sealed class RestoreRun(
     /// <summary>A setting that an existing entry lacks may have been removed on purpose, so it is only named.</summary>
     private async Task CompareAsync(SettingsOwner owner, SavedSettings saved, CancellationToken cancellationToken)
     {
-        if (await directory.CompareAsync(owner, saved, cancellationToken) is [_, ..] missing)
+        // These warnings leave room for those about entries that are left out.
+        if (_differences <= WarningsMax / 2
+            && await directory.CompareAsync(owner, saved, cancellationToken) is [_, ..] missing)
         {
-            Warn($"{owner.Name} keeps its present settings. The backup also has: {string.Join(", ", missing)}.");
+            Warn(_differences++ == WarningsMax / 2
+                ? "Further users keep their present settings, although the backup has more."
+                : $"{owner.Name} keeps its present settings. The backup also has: {string.Join(", ", missing)}.");
         }
     }
 

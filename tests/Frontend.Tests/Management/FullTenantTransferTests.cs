@@ -3,14 +3,15 @@ using System.Text.Json;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Management;
 
 /// <summary>Exports, imports and restores a tenant that uses every feature, within and between both engines.</summary>
-public sealed class FullTenantTransferTests(SqliteNode sqlite, PostgresNode postgres)
-    : IClassFixture<SqliteNode>, IClassFixture<PostgresNode>
+public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode postgres)
+    : IClassFixture<EncryptedNode>, IClassFixture<PostgresNode>
 {
     private const string Passphrase = "a long pässphrase";
 
@@ -50,6 +51,7 @@ public sealed class FullTenantTransferTests(SqliteNode sqlite, PostgresNode post
         Has("quarantined mail: ", await from.OkAsync($"export tenant {d} {path} --passphrase-file", key));
         Has($"Would import: automatic reply of ann@{d}", await to.OkAsync("import export --trust --dry-run", path));
         Assert.Empty(await FullTenant.DescribeAsync(to, d));
+        await File.WriteAllTextAsync(key, "a long pa\u0308ssphrase\r\n", Cancelled);
         var first = await to.OkAsync($"import export {path} --trust --passphrase-file", key);
         var second = await to.OkAsync($"import export {path} --trust --passphrase-file", key);
 
@@ -260,6 +262,20 @@ public sealed class FullTenantTransferTests(SqliteNode sqlite, PostgresNode post
         Has($"names bob@{d}, which is now rob@{d}", await sqlite.OkAsync($"mailbox restore-backup ann@{d}", backup));
 
         Assert.Contains($"ann@{d} send_as address=rob@{d} is_external=0", await FullTenant.DescribeAsync(sqlite, d));
+    }
+
+    [Fact]
+    public async Task A_restore_names_the_secrets_that_another_store_has_encrypted()
+    {
+        var d = (await FullTenant.AddAsync(sqlite)).Name;
+
+        var output = await postgres.OkAsync($"tenant restore-backup {d}", await sqlite.BackUpAsync());
+
+        Assert.All(
+            ["DKIM keys", "LDAP directory (bind_password)", $"second factors of ann@{d}"],
+            setting => Has($"Not restored: {setting}", output));
+        Lacks("signing_key", string.Join('\n', await FullTenant.DescribeAsync(postgres, d)));
+        Assert.Null(postgres.Service<SecretProtector>().Problem);
     }
 
     private static void Has(string expected, string? text) =>

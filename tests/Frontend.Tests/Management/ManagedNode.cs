@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using MailCluster.Testing;
@@ -24,8 +25,10 @@ public sealed class SqliteNode() : ManagedNode(isCluster: false), ICollectionFix
 [CollectionDefinition(nameof(PostgresNode))]
 public sealed class PostgresNode() : ManagedNode(isCluster: true), ICollectionFixture<PostgresNode>;
 
+public sealed class EncryptedNode() : ManagedNode(isCluster: false, hasMasterKey: true);
+
 /// <summary>A node with IMAP and a configured backup, on either engine. Each test uses a tenant of its own.</summary>
-public abstract class ManagedNode(bool isCluster) : IAsyncLifetime
+public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : IAsyncLifetime
 {
     public const string Password = "correct horse";
     public const string BackupName = "nightly";
@@ -87,6 +90,13 @@ public abstract class ManagedNode(bool isCluster) : IAsyncLifetime
             (node.Settings["Store:Kind"], node.Settings["Store:ConnectionString"]) = ("PostgreSql", Databases.Store);
             node.Settings["Restore:Databases:0:Name"] = BackupName;
             node.Settings["Restore:Databases:0:ConnectionString"] = Databases.Copy;
+        }
+
+        if (hasMasterKey)
+        {
+            var file = Path.Combine(_scratch.CreateSubdirectory("keys").FullName, "master.key");
+            await File.WriteAllTextAsync(file, MasterKey.Generate().FileText, Cancelled);
+            node.Settings["Store:MasterKeyFile"] = file;
         }
 
         await node.InitializeAsync();
