@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Users;
@@ -44,7 +45,13 @@ internal sealed class BulkOperations(
         var (changed, skipped) = (new List<string>(), new List<SkippedUser>());
         foreach (var user in found.Value)
         {
-            if (await run!(user.Address) is { } refusal)
+            // "Select all" includes the postmaster, whose mail every domain must accept (RFC 5321 §4.5.1).
+            if (request.Action is "remove" or "suspend"
+                && user.LocalPart.Equals(AddressName.Postmaster, StringComparison.OrdinalIgnoreCase))
+            {
+                skipped.Add(new(user.Address, "Every domain needs its postmaster."));
+            }
+            else if (await run!(user.Address) is { } refusal)
             {
                 skipped.Add(new(user.Address, refusal.Detail));
             }

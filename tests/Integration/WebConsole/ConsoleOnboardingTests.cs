@@ -1,4 +1,3 @@
-using System.Text;
 using MailCluster.Integration.Support;
 using PuppeteerSharp;
 using Xunit;
@@ -50,11 +49,15 @@ public sealed class ConsoleOnboardingTests(ConsoleSite site) : IClassFixture<Con
         await window.SubmitAsync("apply");
         Assert.Empty(await window.InspectAsync("users-access"));
         string link = await window.TextAsync(".copy code");
-        string file = await window.Page.EvaluateExpressionAsync<string>("document.querySelector('[download]').href");
-        Assert.Contains(
-            link, Encoding.UTF8.GetString(Convert.FromBase64String(file.Split(',')[1])), StringComparison.Ordinal);
+        string file = site.Workplace.File("access.csv");
+        await window.Page.Client.SendAsync(
+            "Page.setDownloadBehavior", new { behavior = "allow", downloadPath = Path.GetDirectoryName(file) });
+        await window.Page.ClickAsync("[download]");
+        Until.True(
+            () => File.Exists(file) && File.ReadAllText(file).Contains(link, StringComparison.Ordinal),
+            "the download has the link");
 
-        string page = link.Split("/console")[^1];
+        string page = link.Replace(site.Url, "", StringComparison.Ordinal);
         using ConsoleClient scanner = new(site.Url);
         Assert.Equal(200, (await scanner.GetAsync(page)).Status);
         await window.GoAsync(page);
@@ -86,5 +89,11 @@ public sealed class ConsoleOnboardingTests(ConsoleSite site) : IClassFixture<Con
         Assert.Equal(
             new DateTimeOffset(2099, 1, 5, 0, 0, 0, TimeSpan.FromHours(9)),
             (await site.ApiAsync($"users/{tenant.User}/reply")).GetProperty("until").GetDateTimeOffset());
+
+        await site.ApiAsync(
+            HttpMethod.Post, "user-changes", new { users = new[] { tenant.User }, action = "require-change" });
+        await window.LogInAsync(tenant.User, "words of my own");
+        await window.ExpectAsync("Choose a new password");
+        Assert.Empty(await window.InspectAsync("new-password"));
     }
 }
