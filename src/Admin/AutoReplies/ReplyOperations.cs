@@ -93,7 +93,8 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
         }
 
         var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
-        using var audit = caller.Audit(reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set", account)
+        var action = reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set";
+        using var audit = caller.Audit(action, account)
             .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
             .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
         if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))

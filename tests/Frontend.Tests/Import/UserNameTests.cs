@@ -21,7 +21,7 @@ public sealed class UserNameTests
     }
 
     [Theory]
-    [InlineData("a:{PLAIN}x:1:1:Ann Lee,Room 4,,:/home/a:/bin/sh", "Ann Lee")]
+    [InlineData("a:{PLAIN}x:1:1:Ann Lee,Room 4,,:/srv/a:/bin/sh", "Ann Lee")]
     [InlineData("a:{PLAIN}x:19000:0:99999:7:::", null)]
     public void A_name_is_read_from_the_gecos_field(string text, string? name)
     {

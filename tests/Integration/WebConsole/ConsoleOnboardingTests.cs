@@ -28,7 +28,7 @@ public sealed class ConsoleOnboardingTests(ConsoleSite site) : IClassFixture<Con
             await user.PostAsync("/user/app-passwords", "add", "name=Phone"),
         ];
         Assert.All(answers, answer => Assert.Equal("/console/login/new-password", answer.Location.Split('?')[0]));
-        Assert.Equal(400, (await user.PostAsync("/login/new-password", "change", "password=1&repeated=1")).Status);
+        Assert.Equal(422, (await user.PostAsync("/login/new-password", "change", "password=1&repeated=1")).Status);
         await user.PostAsync("/login/new-password", "change", Chosen);
         Assert.Equal(200, (await user.GetAsync("/user")).Status);
     }
