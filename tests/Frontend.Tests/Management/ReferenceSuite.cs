@@ -137,6 +137,75 @@ public abstract class ReferenceSuite(ManagedNode node)
         Has(await node.OkAsync($"sender allow typo@{d} {d} --tenant {d}"), $"Warning: typo@{d} has no mailbox.");
     }
 
+    [Fact]
+    public async Task Renames_and_a_move_keep_every_feature_or_name_it()
+    {
+        var (d, firm, renamed, buyer) = (await AddFullTenantAsync(), node.NewName(), node.NewName(), node.NewName());
+        await node.OkAsync($"tenant add {buyer}");
+        await ChangeAsync(d, $"tenant rename {d} {firm}");
+
+        var before = await ChangeAsync(firm, $"user rename bob@{d} rob@{d} --no-alias", "\"own\" of ann@", "replies");
+        Assert.Empty(await LostAsync(Replace(Replace(before, "bob@", "rob@"), "account bob", "account rob"), firm));
+
+        before = await ChangeAsync(
+            firm, $"domain rename {d} {renamed} --no-alias", $"Administrators: boss@{d}", "DKIM keys: ",
+            "directory: dee, staff", "Relay hosts: 127.0.0.1:2", "meetings: ann@");
+        Assert.Equal(
+            ["administrator", "second_factor", "signing_key", "tenant_directory"],
+            await LostAsync(Replace(before, d, renamed), firm));
+
+        before = await ChangeAsync(
+            firm, $"domain move {renamed} {buyer}", $"pools: {FullTenant.Pool}", "directory: dee, staff", "Relay hosts",
+            "limits: storage quota", "filters, quarantine", "second factor requirement, sender list");
+        var lost = before.Except(await FullTenant.DescribeAsync(node, firm))
+            .Except(await FullTenant.DescribeAsync(node, buyer));
+        Assert.All(lost, line => Assert.Matches("directory_key=|from_directory=|name=forwardPool", line));
+    }
+
+    [Fact]
+    public async Task Removals_name_every_reference_and_can_be_undone()
+    {
+        var d = await AddFullTenantAsync();
+
+        var before = await ChangeAsync(
+            d, $"user remove bob@{d}", $"Aliases: info@{d}", $"Forwarding: ann@{d}", $"\"own\" of ann@{d}",
+            $"grants: ann@{d} for bob@{d}", $"entries: ann@{d} for bob@{d}", $"replies: ann@{d}", "Relay hosts");
+        await node.OkAsync($"user restore bob@{d}");
+        Assert.Empty(await LostAsync(before, d));
+
+        await ChangeAsync(d, $"alias remove staff@{d}", "Directory entries: staff");
+        await ChangeAsync(d, $"domain remove {d} --with-users", $"Administrators: boss@{d}", $"meetings: ann@{d}");
+        Has(await node.OkAsync($"tenant remove {d} --dry-run"), $"boss@{d}", "tokens: reports", "LDAP directory");
+        await node.OkAsync($"tenant remove {d}");
+    }
+
+    private static IEnumerable<string> Replace(IEnumerable<string> lines, string old, string name) =>
+        lines.Select(line => line.Replace(old, name, StringComparison.Ordinal));
+
+    /// <summary>Also gives ann a meeting, and a reply that names bob in capitals.</summary>
+    private async Task<string> AddFullTenantAsync()
+    {
+        var d = (await FullTenant.AddAsync(node)).Name;
+        await node.OkAsync($"user reply ann@{d} --text", $"Ask BOB@{d.ToUpperInvariant()}.");
+        await node.SqlAsync(
+            "UPDATE collection_item SET schedule_tag = 1 WHERE mailbox = $1", (await AnnAsync(d)).Account!.Value.Value);
+        return d;
+    }
+
+    /// <summary>Runs a command as a dry run and then for real. Returns the tenant's earlier rows.</summary>
+    private async Task<string[]> ChangeAsync(string tenant, string command, params string[] named)
+    {
+        var before = await FullTenant.DescribeAsync(node, tenant);
+        Has(await node.OkAsync($"{command} --dry-run"), [.. named, "nothing was changed"]);
+        Assert.Equal(before, await FullTenant.DescribeAsync(node, tenant));
+        Has(await node.OkAsync(command), named);
+        return before;
+    }
+
+    /// <summary>Returns the tables that lack one of the expected rows.</summary>
+    private async Task<IEnumerable<string>> LostAsync(IEnumerable<string> expected, string tenant) => expected
+        .Except(await FullTenant.DescribeAsync(node, tenant)).Select(line => line.Split(' ')[1]).Distinct().Order();
+
     private static void Has(string output, params string[] parts) =>
         Assert.All(parts, part => Assert.True(output.Contains(part, StringComparison.Ordinal), output));
 

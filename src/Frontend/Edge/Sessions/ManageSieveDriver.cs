@@ -169,7 +169,8 @@ internal sealed class ManageSieveDriver(
                     [.. (await scripts.ListAsync(owner, never)).Select(static one => (one.Name, one.IsActive))]),
                 ScriptRequest.Get get => await scripts.GetAsync(owner, get.Name, never) is { } script
                     ? new ScriptResult.Content(script.Content) : ResultOf(ScriptRules.NotFound),
-                ScriptRequest.Check check => await WithWarningsAsync(scripts.Check(owner, check.Content), check.Content),
+                ScriptRequest.Check check =>
+                    await WithWarningsAsync(scripts.Check(owner, check.Content), check.Content),
                 ScriptRequest.Put put =>
                     await WithWarningsAsync(await scripts.PutAsync(owner, put.Name, put.Content, never), put.Content),
                 ScriptRequest.Activate activate => ResultOf(await scripts.ActivateAsync(owner, activate.Name, never)),
