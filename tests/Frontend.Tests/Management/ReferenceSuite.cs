@@ -156,7 +156,7 @@ public abstract class ReferenceSuite(ManagedNode node)
 
         before = await ChangeAsync(
             firm, $"domain move {renamed} {buyer}", $"pools: {FullTenant.Pool}", "directory: dee, staff", "Relay hosts",
-            "limits: storage quota", "filters, quarantine", "second factor requirement, sender list");
+            "limits: storage quota", "filters", "quarantine", "second factor requirement", "sender list");
         var lost = before.Except(await FullTenant.DescribeAsync(node, firm))
             .Except(await FullTenant.DescribeAsync(node, buyer));
         Assert.All(lost, line => Assert.Matches("directory_key=|from_directory=|name=forwardPool", line));
