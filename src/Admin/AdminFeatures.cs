@@ -23,6 +23,7 @@ using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Pools;
 using MailCluster.Admin.Provisioning;
 using MailCluster.Admin.Quarantine;
@@ -134,6 +135,8 @@ internal static class AdminFeatures
         new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),
         new([typeof(AdministratorOperations)], AdministratorEndpoints.Map, () => AdministratorJson.Default,
             AdministratorCommand.AddTo),
+        new([typeof(PasswordRuleOperations), typeof(PasswordRuleStore)], PasswordRuleEndpoints.Map,
+            () => PasswordRuleJson.Default, PasswordRuleCommand.AddTo),
         new([typeof(TokenOperations)], TokenEndpoints.Map, () => TokenJson.Default, TokenCommand.AddTo),
         new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(Storage.Stores.SecondFactorStore)],
             SecondFactorEndpoints.Map, () => SecondFactorJson.Default, SecondFactorCommand.AddTo),

@@ -47,4 +47,7 @@ public enum ConnectionEndReason
 
     /// <summary>The session was ended through the command line, the admin API or the console.</summary>
     EndedByAdministrator,
+
+    /// <summary>The password with which the session logged in was changed or revoked.</summary>
+    LoginRevoked,
 }

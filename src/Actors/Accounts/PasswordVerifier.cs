@@ -92,6 +92,7 @@ public sealed class PasswordVerifier : IDisposable
             if (derived.Completed is { } completed)
             {
                 await _directory.CompleteKeysAsync(account!, completed, cancellationToken);
+                account = account! with { Keys = completed };
             }
 
             _recent.Add(account!, question.Password, derived.AppPassword);
@@ -143,7 +144,7 @@ public sealed class PasswordVerifier : IDisposable
             var account = await _directory.FindLoginAsync(question.Address, cancellationToken);
             return new SaslAnswer.Account(
                 account is { Suspended: false, NeedsAppPassword: false, HasNoLogin: false }
-                    ? Identity(account) : null);
+                    ? Identity(account) with { Password = null } : null);
         }
         catch (StoreUnavailableException)
         {
@@ -219,7 +220,8 @@ public sealed class PasswordVerifier : IDisposable
     private static SaslAnswer.PasswordAccepted Accepted(AccountRecord account, int? appPassword) =>
         new(Identity(account) with { AppPassword = appPassword });
 
-    private static SaslIdentity Identity(AccountRecord account) => new(account.Id, account.Tenant, account.Address);
+    private static SaslIdentity Identity(AccountRecord account) =>
+        new(account.Id, account.Tenant, account.Address) { Password = account.PasswordStamp };
 
     /// <summary>
     /// Checks that the authorization identity is empty or the user's own. Acting as another user (RFC 4616 §2) is not

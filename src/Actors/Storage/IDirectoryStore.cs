@@ -39,6 +39,11 @@ public sealed record AccountRecord(
     public bool HasPassword => !HasNoLogin
         && (Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null);
 
+    internal PasswordStamp PasswordStamp => new(
+        CredentialVersion,
+        Keys is { StoredKey.Length: >= sizeof(long) } keys
+            ? BitConverter.ToInt64(keys.StoredKey.AsSpan()) : ForeignHash?.GetHashCode(StringComparison.Ordinal) ?? 0);
+
     /// <summary>The user's full name, or null.</summary>
     internal string? DisplayName { get; init; }
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Sending;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -11,10 +12,11 @@ namespace MailCluster.Admin.Administrators;
 /// Manages the people who log in to the console as host administrator, tenant administrator or help desk.
 /// </summary>
 internal sealed class AdministratorOperations(
-    CallerDirectory lookup, AdministratorStore store, AccountOptions options, TimeProvider time)
+    CallerDirectory lookup, AdministratorStore store, AccountOptions options, TimeProvider time,
+    PasswordRuleOperations rule)
 {
-    /// <summary>NIST SP 800-63B §5.1.1.2 (2017) asks for at least this many characters.</summary>
-    public const int PasswordLengthMin = 8;
+    /// <summary>The API refuses a shorter password for an administrator even if the host has set no rule.</summary>
+    public const int PasswordLengthMin = PasswordRule.LowestMinLength;
 
     /// <summary>
     /// Finds an administrator whom the caller may change. The caller's role is never the weaker one, because only
@@ -45,7 +47,8 @@ internal sealed class AdministratorOperations(
     public async Task<Outcome<AdministratorView>> AddAsync(
         Caller caller, NewAdministrator wanted, CancellationToken cancellationToken)
     {
-        var grant = RequireLasting(caller) ?? Grant.CheckName(wanted.Name) ?? Check(wanted.Password)
+        var grant = RequireLasting(caller) ?? Grant.CheckName(wanted.Name)
+            ?? await rule.CheckAsync(caller, wanted.Name, wanted.Password, cancellationToken) ?? Check(wanted.Password)
             ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
         if (grant.IsRefused)
         {
@@ -76,7 +79,8 @@ internal sealed class AdministratorOperations(
     {
         var found = caller.Administrator is { } id && await store.FindAsync(name, cancellationToken) is { } self
             && self.Id == id ? self : await FindToChangeAsync(caller, name, store, cancellationToken);
-        if ((found.Refusal ?? Check(given.Password)) is { } refusal)
+        if ((found.Refusal ?? await rule.CheckAsync(caller, name, given.Password, cancellationToken)
+            ?? Check(given.Password)) is { } refusal)
         {
             return refusal;
         }

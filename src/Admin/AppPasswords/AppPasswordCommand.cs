@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Discovery;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.AppPasswords;
@@ -17,7 +18,8 @@ internal static class AppPasswordCommand
     {
         var address = CommandArguments.User();
         var name = new Argument<string>("name") { Description = "The device or program, such as phone" };
-        var command = new Command("add", "Creates an app password and shows it once") { address, name };
+        var settings = new Option<bool>("--settings") { Description = "Also shows the server settings" };
+        var command = new Command("add", "Creates an app password and shows it once") { address, name, settings };
         command.SetExamples("app-password add ann@example.test phone");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
@@ -26,6 +28,11 @@ internal static class AppPasswordCommand
                 PathOf(user), new NewAppPassword(arguments.GetRequiredValue(name)),
                 AppPasswordJson.Default.NewAppPassword, AppPasswordJson.Default.MadeAppPassword, cancellationToken);
             terminal.Line($"The app password {made.Name} of {user} is {made.Password}");
+            if (arguments.GetValue(settings))
+            {
+                DiscoveryCommands.Print(
+                    terminal, await DiscoveryCommands.ReadSettingsAsync(client, user, cancellationToken));
+            }
         });
     }
 

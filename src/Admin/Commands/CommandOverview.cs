@@ -12,7 +12,7 @@ internal static class CommandOverview
         ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit"]),
-        ("Administrators", ["admin", "token", "second-factor"]),
+        ("Administrators", ["admin", "token", "second-factor", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key"]),
         ("Tools", ["conformance", "load", "version", "completion"]),
     ];

@@ -12,6 +12,30 @@ internal static class DiscoveryCommands
         commands.AddToGroup("domain", MtaSts);
     }
 
+    public static Task<ClientSettingsView> ReadSettingsAsync(
+        AdminClient client, string address, CancellationToken cancellationToken) => client.GetAsync(
+        $"users/{AdminClient.Escape(address)}/client-settings", DiscoveryJson.Default.ClientSettingsView,
+        cancellationToken);
+
+    public static void Print(Terminal terminal, ClientSettingsView settings)
+    {
+        var rows = settings.Servers.Select(
+            static one => new[] { one.Protocol, one.HostName, $"{one.Port}", one.Security });
+        terminal.Table(
+            ["Protocol", "Server", "Port", "Security"], [.. rows],
+            "The node has no listeners for mail clients.");
+        terminal.Line($"User name: {settings.UserName}");
+        if (settings.DavUrl is { } dav)
+        {
+            terminal.Line($"Calendars and contacts: {dav}");
+        }
+
+        if (settings.AppleProfileUrl is { } url)
+        {
+            terminal.Line($"Apple profile: {url}");
+        }
+    }
+
     private static Command ClientSettings(Terminal terminal, AdminTarget target)
     {
         var address = new Argument<string>("address") { Description = "The user, such as ann@example.test" };
@@ -20,30 +44,9 @@ internal static class DiscoveryCommands
         command.SetExamples("user client-settings ann@example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var settings = await client.GetAsync(
-                $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/client-settings",
-                DiscoveryJson.Default.ClientSettingsView, cancellationToken);
-            if (arguments.GetValue(json))
-            {
-                terminal.Json(settings, DiscoveryJson.Default.ClientSettingsView);
-                return;
-            }
-
-            var rows = settings.Servers.Select(
-                static one => new[] { one.Protocol, one.HostName, $"{one.Port}", one.Security });
-            terminal.Table(
-                ["Protocol", "Server", "Port", "Security"], [.. rows],
-                "The node has no listeners for mail clients.");
-            terminal.Line($"User name: {settings.UserName}");
-            if (settings.DavUrl is { } dav)
-            {
-                terminal.Line($"Calendars and contacts: {dav}");
-            }
-
-            if (settings.AppleProfileUrl is { } url)
-            {
-                terminal.Line($"Apple profile: {url}");
-            }
+            var settings = await ReadSettingsAsync(client, arguments.GetRequiredValue(address), cancellationToken);
+            json.PrintOr(
+                arguments, settings, DiscoveryJson.Default.ClientSettingsView, () => Print(terminal, settings));
         });
     }
 

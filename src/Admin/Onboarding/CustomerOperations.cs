@@ -2,6 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Tenants;
 using MailCluster.Storage.Stores;
 
@@ -9,13 +10,15 @@ namespace MailCluster.Admin.Onboarding;
 
 /// <summary>Adds a tenant with its first domain and administrator: all of them, or none.</summary>
 internal sealed class CustomerOperations(
-    CustomerStore store, Invitations invitations, AccountOptions options, TimeProvider time)
+    CustomerStore store, Invitations invitations, AccountOptions options, TimeProvider time,
+    PasswordRuleOperations rule)
 {
     public async Task<Outcome<CustomerView>> AddAsync(
         Caller caller, NewCustomer customer, CancellationToken cancellationToken)
     {
         var terms = caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(customer.Name)
             ?? CheckDomain(customer.Domain) ?? CheckAdministrator(caller, customer)
+            ?? await rule.CheckAsync(caller, customer.Administrator ?? "", customer.Password, cancellationToken)
             ?? TenantOperations.Apply(new TenantTerms(), new(null, customer.TotalStorage, customer.MaxUsers));
         if (terms.IsRefused)
         {

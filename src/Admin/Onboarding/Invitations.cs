@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Onboarding;
@@ -11,7 +12,7 @@ namespace MailCluster.Admin.Onboarding;
 /// <summary>Makes and accepts the links with which people choose their own password.</summary>
 internal sealed class Invitations(
     InvitationStore store, PublicEndpoints endpoints, Authenticator authenticator, AccountOptions options,
-    TimeProvider time)
+    TimeProvider time, PasswordRuleOperations rule)
 {
     public const int HoursMax = 30 * 24;
     private const int DefaultHours = 7 * 24;
@@ -57,7 +58,8 @@ internal sealed class Invitations(
         }
 
         var caller = login.Caller with { Source = source };
-        if (Administrators.AdministratorOperations.Check(password) is { } weak)
+        if ((await rule.CheckAsync(caller, person.Name, password, cancellationToken)
+            ?? Administrators.AdministratorOperations.Check(password)) is { } weak)
         {
             return weak;
         }

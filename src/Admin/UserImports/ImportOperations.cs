@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -15,7 +16,7 @@ namespace MailCluster.Admin.UserImports;
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(
     CallerDirectory lookup, IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets,
-    ImportTenants importTenants, ImportQuotas quotas, AccountOptions options)
+    ImportTenants importTenants, ImportQuotas quotas, AccountOptions options, PasswordRuleOperations rule)
 {
     /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
     public const int RowsMax = 20_000;
@@ -54,6 +55,7 @@ internal sealed class ImportOperations(
 
         var isNewTenant = import.Tenant is { } tenant && await tenants.FindAsync(tenant, cancellationToken) is null;
         var faults = new List<ImportNote>();
+        await rule.CheckAsync(caller, import.Users, faults, cancellationToken);
         var users = Users(import.Users, options.Iterations, faults);
         var aliases = Aliases(import.Aliases, faults);
         var warnings = new List<ImportNote>();

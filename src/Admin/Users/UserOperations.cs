@@ -4,6 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -13,7 +14,8 @@ namespace MailCluster.Admin.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    SuspensionStore suspensions, Invitations invitations, AccountOptions options, ReferenceOperations references)
+    SuspensionStore suspensions, Invitations invitations, AccountOptions options, ReferenceOperations references,
+    PasswordRuleOperations rule)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
@@ -58,6 +60,11 @@ internal sealed class UserOperations(
             return Refusal.Conflict("The address is an alias", $"Remove the alias {user.Address} first.");
         }
 
+        if (await rule.CheckAsync(caller, user.Address, ClearTextOf(password?.Value), cancellationToken) is { } weak)
+        {
+            return weak;
+        }
+
         using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
         if (await TryCreateAsync(user, localPart, owned, password?.Value, cancellationToken))
         {
@@ -100,6 +107,11 @@ internal sealed class UserOperations(
             && given.Password is { } chosen && ScramSha256.Matches(temporary, chosen))
         {
             return Refusal.Invalid("The password", "Choose a password that differs from the temporary one.");
+        }
+
+        if (await rule.CheckAsync(caller, account.Address, ClearTextOf(password.Value), cancellationToken) is { } weak)
+        {
+            return weak;
         }
 
         using var audit = caller.Audit("user.password", account);
@@ -173,6 +185,8 @@ internal sealed class UserOperations(
             : Refusal.Invalid(
                 "The password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.");
     }
+
+    private static string? ClearTextOf(ForeignPassword? password) => (password as ForeignPassword.Clear)?.Password;
 
     private static UserView View(AccountRecord row) => new(
         row.Address, row.HasPassword, row.Suspended, row.Id.Value,

@@ -204,6 +204,7 @@ internal sealed class EdgeMetrics
         ConnectionEndReason.NotAllowed => "not_allowed",
         ConnectionEndReason.Draining => "draining",
         ConnectionEndReason.AccountDisabled => "account_disabled",
+        ConnectionEndReason.LoginRevoked => "login_revoked",
         ConnectionEndReason.EndedByAdministrator => "ended_by_administrator",
         _ => "server_fault",
     };

@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
@@ -124,6 +125,13 @@ internal sealed class ImportUsersCommand
         Refuse(files, list.Faults);
 
         using var client = _target.Connect(arguments);
+        if (clear.Count > 0 && ImportedPasswords.Check(
+            await PasswordRuleCommand.ReadAsync(client, cancellationToken), list.Users, list.Faults) is { } weak)
+        {
+            await _terminal.Error.WriteLineAsync($"Warning: {weak}");
+        }
+
+        Refuse(files, list.Faults);
         var grantsAccess = _access.IsWanted(arguments);
         if (grantsAccess)
         {

@@ -87,6 +87,7 @@ internal sealed class ImapLogin
                 break;
             case SaslStep.Succeeded succeeded:
                 _exchange = null;
+                session.ProvenIdentity = succeeded.Identity;
                 Open(session, succeeded.Identity);
                 break;
             case SaslStep.Failed failed:

@@ -42,6 +42,7 @@ internal static class ImapResponses
         ConnectionEndReason.LimitExceeded => "[LIMIT] Too many connections",
         ConnectionEndReason.ServerFault => "[SERVERBUG] Internal error; try again later",
         ConnectionEndReason.AccountDisabled => "The account is suspended or has been removed",
+        ConnectionEndReason.LoginRevoked => "The login is no longer valid",
         ConnectionEndReason.EndedByAdministrator => "The session was ended by an administrator",
         _ => "Closing",
     };

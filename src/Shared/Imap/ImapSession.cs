@@ -45,6 +45,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>The authenticated user, or null before login.</summary>
     public SaslIdentity? Identity { get; private set; }
 
+    /// <summary>The result of the last successful authentication. It is set before the mailbox is opened.</summary>
+    internal SaslIdentity? ProvenIdentity { get; set; }
+
     /// <summary>The name of the last command, or "unknown". It is safe as a metric label.</summary>
     public string CommandName { get; private set; } = ImapCommandTable.UnknownName;
 

@@ -61,6 +61,7 @@ internal static class ManageSieveReplies
         ConnectionEndReason.Draining => Bye("The server is shutting down; connect again", TryLater),
         ConnectionEndReason.ServerFault => Bye("An internal error occurred", TryLater),
         ConnectionEndReason.AccountDisabled => Bye("The account is suspended or has been removed"),
+        ConnectionEndReason.LoginRevoked => Bye("The login is no longer valid"),
         ConnectionEndReason.EndedByAdministrator => Bye("The session was ended by an administrator"),
         ConnectionEndReason.LimitExceeded or ConnectionEndReason.NotAllowed => TooManyConnections,
         ConnectionEndReason.ProtocolErrors => Bye("Too many invalid commands"),

@@ -9,7 +9,6 @@ namespace MailCluster.Shared.Pop3;
 internal sealed class Pop3Login
 {
     private ISaslExchange? _exchange;
-    private SaslIdentity? _identity;
 
     /// <summary>The name from the USER command. It is null before USER and after each PASS (RFC 1939 §7).</summary>
     public string? User { get; set; }
@@ -59,8 +58,7 @@ internal sealed class Pop3Login
 
     public void Opened(Pop3Session session, Pop3Answer answer, List<Pop3Effect> effects)
     {
-        var identity = _identity!;
-        _identity = null;
+        var identity = session.ProvenIdentity!;
         switch (answer)
         {
             case Pop3Answer.MaildropOpened opened:
@@ -112,7 +110,7 @@ internal sealed class Pop3Login
                 break;
             case SaslStep.Succeeded succeeded:
                 _exchange = null;
-                _identity = succeeded.Identity;
+                session.ProvenIdentity = succeeded.Identity;
                 session.Ask(new Pop3Effect.OpenMaildrop(succeeded.Identity.Account), effects);
                 break;
             case SaslStep.Failed failed:

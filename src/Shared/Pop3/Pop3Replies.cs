@@ -72,6 +72,7 @@ public static class Pop3Replies
         ConnectionEndReason.Draining => DrainingClosing,
         ConnectionEndReason.ServerFault => FaultClosing,
         ConnectionEndReason.AccountDisabled => Bad("The account is suspended or has been removed"),
+        ConnectionEndReason.LoginRevoked => Bad("The login is no longer valid"),
         ConnectionEndReason.EndedByAdministrator => Bad("The session was ended by an administrator"),
         ConnectionEndReason.LimitExceeded or ConnectionEndReason.NotAllowed => LimitClosing,
         ConnectionEndReason.ProtocolErrors or ConnectionEndReason.LogonFailures => TooManyErrors,

@@ -58,6 +58,9 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     /// <summary>The logged-in user; null before login.</summary>
     public SaslIdentity? Identity { get; private set; }
 
+    /// <summary>The result of the last successful authentication. It is set before the mailbox is opened.</summary>
+    internal SaslIdentity? ProvenIdentity { get; set; }
+
     /// <summary>The mailbox that the session has open.</summary>
     public MailboxId Mailbox => Maildrop.Snapshot.Mailbox;
 

@@ -82,6 +82,15 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
 {
     /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
+
+    /// <summary>The main password at the time of the login. Null after a login by NTLM or Kerberos.</summary>
+    internal PasswordStamp? Password { get; init; }
+
+    /// <summary>Ignores the state of the account at the time of the login.</summary>
+    public bool Equals(SaslIdentity? other) => other is not null
+        && (Account, Tenant, Address, AppPassword) == (other.Account, other.Tenant, other.Address, other.AppPassword);
+
+    public override int GetHashCode() => HashCode.Combine(Account, Tenant, Address, AppPassword);
 }
 
 public enum SaslFailure

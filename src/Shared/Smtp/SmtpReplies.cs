@@ -134,6 +134,7 @@ internal static class SmtpReplies
         ConnectionEndReason.LimitExceeded => GreetingNotAvailable,
         ConnectionEndReason.NotAllowed => UserNotAllowed,
         ConnectionEndReason.AccountDisabled => Of(421, "4.7.0", "The account is suspended or has been removed"),
+        ConnectionEndReason.LoginRevoked => Of(421, "4.7.0", "The login is no longer valid"),
         ConnectionEndReason.EndedByAdministrator => Of(421, "4.7.0", "The session was ended by an administrator"),
         _ => null,
     };

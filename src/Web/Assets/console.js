@@ -28,10 +28,11 @@ function enhance() {
 }
 
 async function copy(button) {
-  const value = button.parentElement.querySelector("code");
+  const list = button.dataset.copy && document.querySelector(button.dataset.copy);
+  const value = list || button.parentElement.querySelector("code");
   const status = button.querySelector("[role=status]");
   try {
-    await navigator.clipboard.writeText(value.textContent);
+    await navigator.clipboard.writeText(list ? list.innerText : value.textContent);
     status.textContent = "Copied";
   } catch {
     // Browsers offer the clipboard only to pages that were loaded over HTTPS.

@@ -63,6 +63,7 @@ internal static class Navigation
         [
             new("Administrators", "/administrators", Permission.ReadAccess),
             new("API tokens", "/tokens", Permission.ReadAccess),
+            new("Password rule", "/password-rule", Permission.ChangeHost),
             new("Audit log", "/audit"),
         ]),
         new("System", "My account", "user", caller => !IsUser(caller),

@@ -5,6 +5,7 @@ internal static class LaterMigrations
 {
     public const string Undo =
         UndoFormerNames +
+        UndoPasswordRule +
         UndoSubjectsAndMx +
         UndoPeople +
         UndoRecovery +
@@ -51,6 +52,8 @@ internal static class LaterMigrations
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
 
     private const string UndoFormerNames = "DROP TABLE former_name; ";
+
+    private const string UndoPasswordRule = "DROP TABLE password_rule; ";
 
     private const string UndoRecovery = "DROP TABLE body_walk; DROP TABLE IF EXISTS store_rollback; ";
 

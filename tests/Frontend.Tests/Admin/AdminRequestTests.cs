@@ -52,6 +52,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PUT", "administrators/put", """{"password":"long enough","role":"help-desk","tenant":"t"}"""),
         ("PUT", "administrators/root/password", """{"password":"long enough"}"""),
         ("POST", "tokens", """{"name":"k","tenant":"t","scope":"read","expires":"2999-01-01T00:00:00Z","role":null}"""),
+        ("PUT", "password-rule", """{"minLength":8}"""),
         ("PUT", "tenants/t/second-factor", """{"required":false}"""),
         ("PUT", "domains/none.test/keys/mail", $$"""{"privateKey":"{{Dkim.DkimKeyTextTests.Seed}}"}"""),
         ("PUT", "domains/none.test/dkim", """{"algorithms":["ed25519"],"rotationDays":90}"""),

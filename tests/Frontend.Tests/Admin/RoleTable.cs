@@ -187,6 +187,12 @@ internal static class RoleTable
         new("GET tokens/{name}", Who.ReadAccess) { Before = [AddToken] },
         new("DELETE tokens/{name}", Who.ChangeTenant, "token.revoke") { Before = [AddToken] },
         new("GET audit", Who.ReadMailbox),
+        new("GET password-rule", Who.ReadMailbox),
+        new("PUT password-rule", Who.Host, "password-rule.set", """{"minLength":8}"""),
+        new("DELETE password-rule", Who.Host, "password-rule.remove")
+        {
+            Before = ["""PUT password-rule {"minLength":8}"""],
+        },
         new("GET users/{address}/second-factor", Who.ReadMailbox),
         new("DELETE users/{address}/second-factor", Who.ResetPassword & ~Who.User),
         new("DELETE administrators/{name}/second-factor", Who.ChangeTenant) { Before = [AddAdministrator] },

@@ -75,6 +75,10 @@ public sealed class ClusterSessionTests(PostgresNode node) : IClassFixture<Postg
         await SessionSuite.AssertEndedAsync(there);
         Assert.Empty(await node.SqlAsync("SELECT node FROM node_answer"));
 
+        using var reset = await node.LogInAsync($"bob@{d}", node: b);
+        await node.OkAsync($"user passwd bob@{d} --password another-one");
+        await SessionSuite.AssertEndedAsync(reset);
+
         b.Node.Services.GetRequiredService<NodeQuestions>().Dispose();
         await node.RefusedAsync("did not answer, and may have further sessions: b.", $"user end-sessions ann@{d}");
     }

@@ -99,7 +99,7 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
 
         // The API takes only 1,000 passwords in clear text.
         IEnumerable<string> rows = Enumerable.Range(0, 20_000)
-            .Select(number => $"u{number}@{tenant.Domain},{(number <= 1000 ? $"secret{number}" : "")}\n");
+            .Select(number => $"u{number}@{tenant.Domain},{(number <= 1000 ? $"secret-{number}" : "")}\n");
         Answer preview = await admin.UploadAsync(
             Page, "preview", Encoding.UTF8.GetBytes("address,password\n" + string.Concat(rows)));
 
@@ -116,7 +116,7 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
         ConsoleTenant tenant = await site.AddTenantAsync();
         using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
         using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
-        IEnumerable<string> rows = Enumerable.Range(0, 3000).Select(number => $"u{number}@{tenant.Domain},secret\n");
+        IEnumerable<string> rows = Enumerable.Range(0, 3000).Select(number => $"u{number}@{tenant.Domain},secret-1\n");
         Answer preview = await admin.UploadAsync(
             Page, "preview", Encoding.UTF8.GetBytes("address,password\n" + string.Concat(rows)));
         Assert.Contains($"data-progress=\"/console{Progress}\"", preview.Text, StringComparison.Ordinal);

@@ -25,6 +25,7 @@ internal static partial class PageTable
             new FormRow("password", Who.Admins, "name={staff}"),
             new FormRow("reset", Who.Admins, "name={staff}"),
             new FormRow("remove", Who.Admins, "name={staff}")) { Prepare = AddAccessAsync },
+        new("/password-rule", Who.Host, new FormRow("save", Who.Host, "length=8"), new FormRow("remove", Who.Host)),
         new("/tokens", Who.Admins,
             new FormRow("add", Who.Admins, "name=reports&scope=read&days=30&tenant={tenant}"),
             new FormRow("revoke", Who.Admins, "name=billing&tenant={tenant}")) { Prepare = AddAccessAsync },

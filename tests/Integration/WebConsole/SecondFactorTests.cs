@@ -36,6 +36,10 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         await window.SubmitAsync("app", ("code", CodeOf(secret)));
         string recovery = await window.TextAsync(".recovery-codes code");
         problems.AddRange(await window.InspectAsync("second-factor-codes"));
+        string copied = await window.Page.EvaluateExpressionAsync<string>(
+            "new Promise((done) => { navigator.clipboard.writeText = done; "
+            + "document.querySelector('button[data-copy]').click(); })");
+        Assert.Equal((10, recovery), (copied.Split('\n').Length, copied.Split('\n')[0]));
 
         foreach (string code in (string[])[CodeOf(secret, isNext: true), recovery])
         {
@@ -125,6 +129,27 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         Assert.Equal(429, status);
         await own.ApiAsync(HttpMethod.Delete, $"users/{tenant.User}/second-factor");
         Assert.True((await owner.GetAsync("/audit")).IsSentToLogin);
+    }
+
+    [Fact]
+    public async Task A_logged_in_browser_changes_factors_only_with_the_password_or_a_code()
+    {
+        const string Page = "/account/second-factor";
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient owner = await ConsoleClient.OfAsync(tenant, Who.User);
+        string secret = SecretOf((await owner.GetAsync($"{Page}?add=app")).Text);
+        await owner.PostAsync(Page, "app", $"secret={secret}&code={CodeOf(secret)}");
+
+        foreach (string action in (string[])["remove", "codes", "app", "passkey"])
+        {
+            Answer refused = await owner.PostAsync(Page, action, "id=totp");
+            Assert.Contains("confirm that it is you", refused.Text, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(422, (await owner.PostAsync(Page, "remove", "id=totp&current=guess")).Status);
+        Assert.Equal(200, (await owner.PostAsync(Page, "codes", tenant.Fill("current={password}"))).Status);
+        await owner.PostAsync(Page, "remove", $"id=totp&current={CodeOf(secret, isNext: true)}");
+        Assert.Contains("Set up an app", (await owner.GetAsync(Page)).Text, StringComparison.Ordinal);
     }
 
     private static async Task LogInAgainAsync(ConsoleBrowser window, string name)

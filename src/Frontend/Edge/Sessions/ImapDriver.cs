@@ -334,7 +334,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void Open(AccountId account)
     {
-        _logons.Succeeded();
+        _logons.Succeeded(session.ProvenIdentity!);
         if (binding.MaxConnectionsPerUser is not { } limit)
         {
             _account = account;

@@ -2,6 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Text;
 
@@ -16,11 +17,15 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
     /// <summary>The <see cref="LoginWatch"/> version of the last check. The first command is always checked.</summary>
     public long CheckedVersion { get; set; } = -1;
+
+    /// <summary>Each check renews it, so that it follows a rehash of the same password.</summary>
+    public PasswordStamp? Password { get; set; } = user.Password;
 }
 
 /// <summary>
-/// Ends the sessions of users who are suspended or removed. After a change of the directory, made on any node, each
-/// session checks its user before it takes more input, and a background pass finds the sessions that are silent.
+/// Ends the sessions of users who are suspended or removed, and those whose password was changed or revoked. After a
+/// change of the directory, made on any node, each session checks its user before it takes more input, and a
+/// background pass finds the sessions that are silent.
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
@@ -55,18 +60,18 @@ internal sealed class LoginWatch : IDisposable
     public bool IsCheckDue(ConnectionLogin? login) =>
         login is not null && login.CheckedVersion != Volatile.Read(ref _version);
 
-    /// <returns>False if the session must end. An outage of the store ends none: the pass repeats the check.</returns>
-    public async ValueTask<bool> CheckAsync(ConnectionLogin login)
+    /// <returns>Why the session must end, or null. After an outage of the store, the pass checks again.</returns>
+    public async ValueTask<ConnectionEndReason?> CheckAsync(ConnectionLogin login)
     {
         login.CheckedVersion = Volatile.Read(ref _version);
         try
         {
-            return await IsActiveAsync(login.User).ConfigureAwait(false);
+            return await FindEndReasonAsync(login).ConfigureAwait(false);
         }
         catch (StoreUnavailableException)
         {
             Schedule(DomainOf(login.User));
-            return true;
+            return null;
         }
     }
 
@@ -83,10 +88,32 @@ internal sealed class LoginWatch : IDisposable
     /// A user who was added again under the same address has another id. After a move to another tenant, the session
     /// would still send mail under the old one.
     /// </summary>
-    private async ValueTask<bool> IsActiveAsync(SaslIdentity user) =>
-        await _directory.FindLoginAsync(user.Address, CancellationToken.None).ConfigureAwait(false)
-            is { Suspended: false, HasNoLogin: false } account && account.Id == user.Account
-        && account.Tenant == user.Tenant;
+    private async ValueTask<ConnectionEndReason?> FindEndReasonAsync(ConnectionLogin login)
+    {
+        var user = login.User;
+        if (await _directory.FindLoginAsync(user.Address, CancellationToken.None).ConfigureAwait(false)
+                is not { Suspended: false, HasNoLogin: false } account
+            || account.Id != user.Account || account.Tenant != user.Tenant)
+        {
+            return ConnectionEndReason.AccountDisabled;
+        }
+
+        var current = account.PasswordStamp;
+        var isValid = user.AppPassword is { } number
+            ? account.AppPasswords.Any(device => device.Number == number)
+            : login.Password?.IsSamePassword(current) ?? true;
+        if (!isValid)
+        {
+            return ConnectionEndReason.LoginRevoked;
+        }
+
+        if (login.Password is { } known && known != current)
+        {
+            login.Password = current;
+        }
+
+        return null;
+    }
 
     private void OnChanged(string domain)
     {
@@ -156,10 +183,10 @@ internal sealed class LoginWatch : IDisposable
         var isAll = domains.Contains("");
         foreach (var connection in _connections.Connections())
         {
-            if (connection.Login is { User: var user } && (isAll || domains.Contains(DomainOf(user)))
-                && !await IsActiveAsync(user).ConfigureAwait(false))
+            if (connection.Login is { User: var user } login && (isAll || domains.Contains(DomainOf(user)))
+                && await FindEndReasonAsync(login).ConfigureAwait(false) is { } reason)
             {
-                connection.RequestEnd(ConnectionEndReason.AccountDisabled);
+                connection.RequestEnd(reason);
             }
         }
     }

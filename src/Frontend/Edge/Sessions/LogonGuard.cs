@@ -16,7 +16,6 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private LogonName? _name;
     private string _user = "";
     private string? _why;
-    private SaslIdentity? _identity;
     private bool _isKnown;
     private bool _isTrying;
     private int _failures;
@@ -70,14 +69,15 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     }
 
     /// <summary>Records a successful login. It is safe to call more than once.</summary>
-    public void Succeeded()
+    /// <param name="user">The result of the exchange. With SCRAM, only that names the app password.</param>
+    public void Succeeded(SaslIdentity user)
     {
         if (_isTrying && _name is { } name)
         {
             _limits.Succeeded(name, session.Connection.Source);
         }
 
-        if (_identity is { } user)
+        if (_isTrying)
         {
             session.Connection.Login = new(user, protocol);
             services.Logins.Recent.Add(user.Account, protocol, session.Connection.Remote.Address);
@@ -116,18 +116,11 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             _why = await services.Logins.ExplainAsync(name).ConfigureAwait(false);
         }
 
-        _identity = answer switch
-        {
-            SaslAnswer.PasswordAccepted accepted => accepted.Identity,
-            SaslAnswer.Keys keys => keys.Identity,
-            SaslAnswer.Account account => account.Identity,
-            _ => _identity,
-        };
         return answer;
     }
 
     private void Forget() =>
-        (_name, _user, _why, _identity, _isKnown, _isTrying) = (null, "", null, null, false, false);
+        (_name, _user, _why, _isKnown, _isTrying) = (null, "", null, false, false);
 
     private void Trace(string reason) =>
         services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.Remote.Address), _user, reason);

@@ -196,7 +196,7 @@ internal sealed class ManageSieveDriver(
 
     private void Admit(SaslIdentity user)
     {
-        _logons.Succeeded();
+        _logons.Succeeded(user);
         if (binding.MaxConnectionsPerUser is not { } limit)
         {
             Admitted(null);

@@ -189,7 +189,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     private void Open(AccountId account)
     {
-        _logons.Succeeded();
+        _logons.Succeeded(session.ProvenIdentity!);
         if (binding.MaxConnectionsPerUser is not { } limit)
         {
             turns.Ask(OpenAsync(account.Mailbox), Opened);

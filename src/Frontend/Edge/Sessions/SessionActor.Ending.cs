@@ -11,12 +11,12 @@ internal sealed partial class SessionActor
     private bool CheckLogin(in ReadResult read)
     {
         var isAllowed = false;
-        Ask(_services.LoginWatch.CheckAsync(_connection.Login!), isActive =>
+        Ask(_services.LoginWatch.CheckAsync(_connection.Login!), end =>
         {
-            isAllowed = isActive;
-            if (!isActive)
+            isAllowed = end is null;
+            if (end is { } reason)
             {
-                _connection.Expire(ConnectionEndReason.AccountDisabled);
+                _connection.Expire(reason);
             }
         });
 

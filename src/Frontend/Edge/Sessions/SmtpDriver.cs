@@ -208,7 +208,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _logons.Note(session.LogonFailures);
         if (session.User is not null)
         {
-            _logons.Succeeded();
+            _logons.Succeeded(session.User);
         }
 
         if (session.State != SmtpStates.Sasl)

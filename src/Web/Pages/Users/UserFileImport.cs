@@ -5,6 +5,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.UserImports;
 using MailCluster.Import;
 using MailCluster.Import.Users;
@@ -26,7 +27,8 @@ internal sealed record UserFileReport(UserList Rows, ImportView Summary);
 
 /// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
 internal sealed class UserFileImport(
-    ImportOperations imports, AccessOperations access, ConsoleKeys keys, AccountOptions options, TimeProvider time)
+    ImportOperations imports, AccessOperations access, ConsoleKeys keys, AccountOptions options, TimeProvider time,
+    PasswordRuleOperations rule)
 {
     /// <summary>
     /// A longer file is refused before it is parsed. It allows for comments and for one target a row.
@@ -53,6 +55,7 @@ internal sealed class UserFileImport(
         }
 
         var rows = read.Value;
+        await rule.CheckAsync(caller, rows.Users, rows.Faults, cancellationToken);
         var isDryRun = isPreview || rows.Faults.Count > 0;
         try
         {
