@@ -52,7 +52,6 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PUT", "administrators/put", """{"password":"long enough","role":"help-desk","tenant":"t"}"""),
         ("PUT", "administrators/root/password", """{"password":"long enough"}"""),
         ("POST", "tokens", """{"name":"k","tenant":"t","scope":"read","expires":"2999-01-01T00:00:00Z","role":null}"""),
-        ("PUT", "password-rule", """{"minLength":8}"""),
         ("PUT", "tenants/t/second-factor", """{"required":false}"""),
         ("PUT", "domains/none.test/keys/mail", $$"""{"privateKey":"{{Dkim.DkimKeyTextTests.Seed}}"}"""),
         ("PUT", "domains/none.test/dkim", """{"algorithms":["ed25519"],"rotationDays":90}"""),
@@ -98,6 +97,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PATCH", "quotas/tenants/t", """{"storage":"1G"}"""),
         ("PATCH", "quotas/domains/json.test", """{"storage":"1G"}"""),
         ("PATCH", $"quotas/mailboxes/{Ann}", """{"storage":"1G","warning":"90","retention":"30"}"""),
+        ("PUT", "password-rule", """{"minLength":8}"""),
     ];
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
@@ -124,6 +124,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
                 Assert.True(hasNullElement ? status == 400 : status < 500, $"{path} {body}: {status} {detail}");
             }
         }
+
+        Assert.Equal(204, (await SendAsync("DELETE", "password-rule", "")).Status);
     }
 
     [Theory]

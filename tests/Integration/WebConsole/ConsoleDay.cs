@@ -108,13 +108,13 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         await admin.FollowAsync("Users");
         await admin.FollowAsync("Import");
         await (await admin.Page.QuerySelectorAsync("[name=file]")).UploadFileAsync(tenant.Site.Workplace.Write(
-            "users.csv", "Email;Password;Aliases;Phone\r\ndora;s3cret;office;1\r\nemil;;;2\r\n"));
+            "users.csv", "Email;Password;Aliases;Phone\r\ndora;s3cret-1;office;1\r\nemil;;;2\r\n"));
         await admin.SubmitAsync("preview", ("domain", tenant.Domain));
         await admin.ExpectAsync($"office@{tenant.Domain}");
         await InspectAsync(admin, "import-preview");
         await admin.SubmitAsync("import");
         await admin.ExpectAsync("Imported 2 users and 1 alias.");
-        Assert.Equal(0, Maildrop.Count(Node.Pop3, $"dora@{tenant.Domain}", "s3cret"));
+        Assert.Equal(0, Maildrop.Count(Node.Pop3, $"dora@{tenant.Domain}", "s3cret-1"));
 
         // Typing filters the list without loading another page.
         await admin.Page.TypeAsync("[name=q]", "DOR");

@@ -138,7 +138,10 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         ConsoleTenant tenant = await site.AddTenantAsync();
         using ConsoleClient owner = await ConsoleClient.OfAsync(tenant, Who.User);
         string secret = SecretOf((await owner.GetAsync($"{Page}?add=app")).Text);
-        await owner.PostAsync(Page, "app", $"secret={secret}&code={CodeOf(secret)}");
+        string app = $"secret={secret}&code={CodeOf(secret)}";
+        site.Sql("UPDATE web_session SET created = created - 301000");
+        Assert.Equal(422, (await owner.PostAsync(Page, "app", app)).Status);
+        Assert.Equal(200, (await owner.PostAsync(Page, "app", app + tenant.Fill("&current={password}"))).Status);
 
         foreach (string action in (string[])["remove", "codes", "app", "passkey"])
         {

@@ -84,6 +84,11 @@ internal sealed class InitQuestions(Terminal terminal)
         var tenant = Answer(arguments, _tenant, null, domain, TenantFault);
         var user = Answer(arguments, _user, "First user", DefaultUser, text => UserFault(text, domain)).Split('@')[0];
         var password = ReadPassword(arguments, $"{user}@{domain}");
+        if (password is not null && PasswordRule.Default.FaultOf($"{user}@{domain}", password) is { } weak)
+        {
+            terminal.Error.WriteLine($"Warning: The password is weak. {weak}");
+        }
+
         var acme = ReadAcme(arguments, asks: missing.Count > 0 && !hasCertificate);
         var email = Answer(arguments, _acmeEmail, null, "", text => acme is null ? "it needs --acme"
             : AcmeOptions.IsEmail(text) ? null : "give one mail address in ASCII");
