@@ -43,8 +43,7 @@ internal sealed class Redirects(
             return;
         }
 
-        var verdict = await routes.FromTenantAsync(
-            action.Address, plan.Mailbox.Tenant, [plan.Message.Sender, plan.Mailbox.Address, .. AuthorsOf(header)]);
+        var verdict = await ResolveAsync(plan, action, origin, [plan.Message.Sender, .. AuthorsOf(header)]);
         if (verdict is RecipientVerdict.Local reached && action.Level != SieveLevel.Host
             && !MayChangeTenant(plan, origin) && await routes.Border.IsCrossedAsync(
                 plan.Mailbox.Tenant, SmtpAddress.Read(action.Address), reached.Expansion))
@@ -81,6 +80,21 @@ internal sealed class Redirects(
             action.Header is null ? origin : origin.EditedBy(plan.Mailbox.Tenant, IsAuthorChanged(plan, header)));
         plan.Marks.AddRange(pass.Marks);
         plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
+    }
+
+    /// <summary>Resolves the target, without the users who block the mail of another tenant (invariant I12).</summary>
+    private async ValueTask<RecipientVerdict> ResolveAsync(
+        FilterPlan plan, SieveAction.Redirect action, MailOrigin origin, string[] senders)
+    {
+        var (tenant, address) = (plan.Mailbox.Tenant, action.Address);
+        var verdict = await routes.FromTenantAsync(address, tenant, [plan.Mailbox.Address, .. senders]);
+
+        // Mail is still another tenant's when a colleague passes it on. No list cancels the tenant's own copy.
+        return verdict is RecipientVerdict.Local to && action.Level == SieveLevel.User
+            && origin.Tenant != default && origin.Tenant != tenant
+            ? await routes.Border.WithoutBlockedAsync(origin.Tenant, SmtpAddress.Read(address), to, senders)
+                ?? (RecipientVerdict)new RecipientVerdict.Unknown()
+            : verdict;
     }
 
     /// <summary>A row of version 0.6.0 does not say whether its user owns the From address.</summary>

@@ -12,8 +12,11 @@ namespace MailCluster.Integration.MailModel;
 [Trait("Group", "quick")]
 public sealed class MailModelTests
 {
-    private const int SeedsPerNode = 2000;
+    private const int SeedsPerNode = 2500;
     private const int SeedsAtOnce = 12;
+
+    /// <summary>In these rare seeds, a colleague redirects another tenant's mail to a user who blocks it.</summary>
+    private static readonly int[] s_rareSeeds = [4583, 4727, 4736, 8775];
 
     private readonly ConcurrentQueue<(ModelHost Host, Violation Violation)> _violations = [];
     private readonly ConcurrentDictionary<string, int> _counts = [];
@@ -23,7 +26,8 @@ public sealed class MailModelTests
     {
         int? first = Number("MAILCLUSTER_SEED");
         int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (first is null ? 100 : 1);
-        foreach (int[] batch in Enumerable.Range(first ?? 1, seeds).Chunk(SeedsPerNode))
+        IEnumerable<int> played = Enumerable.Range(first ?? 1, seeds).Union(first is null ? s_rareSeeds : []);
+        foreach (int[] batch in played.Chunk(SeedsPerNode))
         {
             await using ModelNode node = new();
             ParallelOptions options = new() { MaxDegreeOfParallelism = SeedsAtOnce };

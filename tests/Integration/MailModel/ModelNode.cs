@@ -32,8 +32,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
     private readonly Node _node;
     private readonly HttpClient _http;
     private readonly Receiver _receiver;
-    private readonly List<(int Seed, SeenMail Mail)> _sent = [];
-    private int _messagesRead;
+    private readonly Dictionary<int, List<SeenMail>> _sent = [];
 
     public ModelNode()
     {
@@ -95,16 +94,16 @@ internal sealed partial class ModelNode : IAsyncDisposable
     {
         lock (_sent)
         {
-            foreach (ReceivedMail mail in _receiver.Taken.AsSpan()[_messagesRead..])
+            while (_receiver.Dequeue() is { } mail)
             {
                 Match name = SeedInName().Match(mail.Text);
                 Assert.True(name.Success, $"This mail belongs to no seed:\n{mail.Text}");
                 int owner = int.Parse(name.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
-                _sent.AddRange(mail.Recipients.Select(to => (owner, new SeenMail(to, mail.Sender, mail.Text))));
-                _messagesRead++;
+                _sent.TryAdd(owner, []);
+                _sent[owner].AddRange(mail.Recipients.Select(to => new SeenMail(to, mail.Sender, mail.Text)));
             }
 
-            return [.. _sent.Where(sent => sent.Seed == seed).Select(sent => sent.Mail)];
+            return [.. _sent.GetValueOrDefault(seed, [])];
         }
     }
 

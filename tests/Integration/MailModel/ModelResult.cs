@@ -7,6 +7,9 @@ namespace MailCluster.Integration.MailModel;
 /// <param name="Sender">The address in MAIL. It is null for a message in a mailbox.</param>
 internal sealed partial record SeenMail(string Recipient, string? Sender, string Text)
 {
+    private readonly string[] _header =
+        Folding().Replace(Text.ReplaceLineEndings("\n").Split("\n\n")[0], " ").Split('\n');
+
     public bool IsInInbox { get; init; }
 
     /// <summary>The domains that have signed the message.</summary>
@@ -23,7 +26,7 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 
     /// <summary>Returns the unfolded values of a header field, from the top.</summary>
     public IEnumerable<string> Fields(string name) =>
-        from line in Folding().Replace(Text.ReplaceLineEndings("\n").Split("\n\n")[0], " ").Split('\n')
+        from line in _header
         where line.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase)
         select line[(name.Length + 1)..].Trim();
 

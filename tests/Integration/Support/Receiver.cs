@@ -48,6 +48,9 @@ internal sealed class Receiver : IDisposable
     /// <summary>The accepted messages, in the order of their 250 replies.</summary>
     public ImmutableArray<ReceivedMail> Taken => [.. _taken];
 
+    /// <summary>Removes the oldest message and returns it, or null. A long run need not keep them all.</summary>
+    public ReceivedMail? Dequeue() => _taken.TryDequeue(out ReceivedMail? mail) ? mail : null;
+
     public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>An IP address that gets 554 instead of the greeting.</summary>
