@@ -17,6 +17,7 @@ passed=0 failed=0 skipped=0
 # Test processes spend much of their short lives in the JIT compiler. These settings save a fifth of their CPU time.
 # The numbers are hexadecimal.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # as in the program: idle threads leave the CPU to other suites
 case $suite in
   load | *packages*) unset DOTNET_EnableWriteXorExecute ;; # these test the speed and the settings that are shipped
   Actors.Tests) export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
