@@ -112,7 +112,7 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         await admin.SubmitAsync("preview", ("domain", tenant.Domain));
         await admin.ExpectAsync($"office@{tenant.Domain}");
         await InspectAsync(admin, "import-preview");
-        await admin.SubmitAsync("import");
+        await admin.SubmitAsync("import", ("access", ""));
         await admin.ExpectAsync("Imported 2 users and 1 alias.");
         Assert.Equal(0, Maildrop.Count(Node.Pop3, $"dora@{tenant.Domain}", "s3cret-1"));
 
