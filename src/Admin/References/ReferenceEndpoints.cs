@@ -18,7 +18,7 @@ internal static class ReferenceEndpoints
         admin.Tagged("Users").MapGet("/users/{address}/removal",
                 (string address, Caller caller, ReferenceOperations references, CancellationToken cancel) =>
                     references.PreviewUserAsync(caller, address, cancel).OkAsync())
-            .Describe("previewUserRemoval", "Lists what the removal of a user would affect", 404, 409);
+            .Describe("previewUserRemoval", "Lists what the removal of a user would affect", 404);
         admin.Tagged("Aliases").MapGet("/aliases/{address}/removal",
                 (string address, Caller caller, ReferenceOperations references, CancellationToken cancel) =>
                     references.PreviewAliasAsync(caller, address, skipsQueue: false, cancel).OkAsync())

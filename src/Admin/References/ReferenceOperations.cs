@@ -29,11 +29,17 @@ internal sealed class ReferenceOperations(
     public Task<Outcome<RemovalView>> PreviewUserAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadAccess, address, cancellationToken).RunAsync<RemovalView>(async user =>
-            DomainContents.IsPostmaster(user.Address)
-                ? Refusal.Conflict(
-                    "The change is not possible", $"{address} can be removed only with its domain (RFC 5321 §4.5.1).")
-                : new RemovalView(
-                    user.Address, await FindAsync(caller, AddressChange.Remove(user), false, cancellationToken)));
+        {
+            var found = await FindAsync(caller, AddressChange.Remove(user), skipsQueue: false, cancellationToken);
+            if (DomainContents.IsPostmaster(user.Address))
+            {
+                found.Insert(0, new(
+                    "postmaster", "Postmaster", [user.Address], 1, Follows: false,
+                    "Every domain must accept its mail (RFC 5321 §4.5.1), so add an alias in its place."));
+            }
+
+            return new RemovalView(user.Address, found);
+        });
 
     /// <summary>Previews the removal of several users, with one search for each domain.</summary>
     public async Task<Outcome<List<ReferenceView>>> PreviewUsersAsync(

@@ -77,6 +77,7 @@ public abstract class ReferenceSuite(ManagedNode node)
         await node.OkAsync($"alias add löhne@{d} ann@{d}");
         await node.OkAsync($"alias add all@{second} löhne@{d}");
 
+        Has(await node.OkAsync($"user remove postmaster@{d}"), "add an alias in its place");
         Has(await node.OkAsync($"user remove ann@{d}"), $"Warning: Aliases: löhne@{d}.");
         Has(await node.OkAsync($"user add ann@{d}"), $"lead to ann@{d}: all@{second}, löhne@{d}.");
         Has(await node.OkAsync($"alias remove löhne@{d} --dry-run"), $"Aliases: all@{second}.");
@@ -94,7 +95,6 @@ public abstract class ReferenceSuite(ManagedNode node)
         await node.RefusedAsync("already exists", $"domain rename {d} {other} --dry-run");
         await node.RefusedAsync("already exists", $"tenant rename {d} {other} --dry-run");
         await node.RefusedAsync("user limit", $"domain move {d} {other} --dry-run");
-        await node.RefusedAsync("only with its domain", $"user remove postmaster@{d} --dry-run");
         await node.RefusedAsync("has domains", $"tenant remove {d} --dry-run");
     }
 
