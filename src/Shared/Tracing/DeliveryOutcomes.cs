@@ -34,15 +34,17 @@ internal static class DeliveryOutcomes
     /// <param name="events">The events of one message, oldest first.</param>
     public static IEnumerable<(DeliveryOutcome Outcome, TraceEvent Event)> Of(IReadOnlyList<TraceEvent> events)
     {
-        var junk = events.Where(static what => Waits(what, Junk)).ToLookup(static what => what.Recipient);
+        var junk = events.Where(static what => Waits(what, Junk))
+            .ToLookup(static what => (what.Recipient, what.Mailbox));
         var copies = events.Where(static what => IsDeliveryStep(what) && !Waits(what, Junk) && !Waits(what, NotJunk))
             .GroupBy(static what => (what.Recipient, what.Mailbox, TraceForwarding.TargetOf(what)));
         foreach (var copy in copies)
         {
             // Nodes record the steps independently, so "queued" can have a later time than "delivered".
             var last = copy.Reverse().MaxBy(Weight);
-            yield return last.Kind == TraceKind.Delivered && junk.Contains(last.Recipient)
-                ? (DeliveryOutcome.Junk, last with { Reason = junk[last.Recipient].First().Reason })
+            var sorted = junk[(last.Recipient, last.Mailbox)];
+            yield return last.Kind == TraceKind.Delivered && sorted.Any()
+                ? (DeliveryOutcome.Junk, last with { Reason = sorted.First().Reason })
                 : (OutcomeOf(last), last);
         }
     }

@@ -36,6 +36,25 @@ public sealed class ConsoleTraceTests(ConsoleSite site) : IClassFixture<ConsoleS
     }
 
     [Fact]
+    public async Task Mail_to_an_alias_is_junk_only_for_the_members_who_block_its_author()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        string[] targets = [tenant.User, tenant.Colleague, $"postmaster@{tenant.Domain}"];
+        await site.ApiAsync(HttpMethod.Post, "aliases", new { address = $"all@{tenant.Domain}", targets });
+        foreach (string user in targets[..2])
+        {
+            await site.ApiAsync(
+                HttpMethod.Post, $"users/{user}/senders", new { action = "block", senders = s_blocked });
+        }
+
+        using Dialogue smtp = Dialogue.Smtp(site.Node.Smtp);
+        Send(smtp, "a@mailer.example", "Offer", $"all@{tenant.Domain}");
+
+        Until.True(() => Outcomes($"tenant={tenant.Name}") == "all delivered, all junk, all junk", "it is sorted");
+        Assert.Equal("all junk", Outcomes($"recipient={tenant.Colleague}"));
+    }
+
+    [Fact]
     public async Task Sender_and_recipient_must_both_match_and_pages_repeat_no_message()
     {
         ConsoleTenant tenant = await site.AddTenantAsync();

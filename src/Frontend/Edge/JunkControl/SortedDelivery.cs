@@ -132,10 +132,13 @@ internal sealed class SortedDelivery(
         foreach (var (to, isJunk, reason) in sorted.Copies
             .Where(static copies => copies is { Reason: not null, Quarantine: null }))
         {
-            trace.Add(new TraceEvent(
-                default, TraceKind.Waiting, message.Body, to.Mailboxes.FirstOrDefault(), message.Octets, message.Source,
-                TraceHeaders.AddressOf(message.Envelope.From), TraceHeaders.AddressOf(to.Path),
-                Reason: (isJunk ? DeliveryOutcomes.Junk : DeliveryOutcomes.NotJunk) + reason));
+            foreach (var mailbox in to.Mailboxes.DefaultIfEmpty())
+            {
+                trace.Add(new TraceEvent(
+                    default, TraceKind.Waiting, message.Body, mailbox, message.Octets, message.Source,
+                    TraceHeaders.AddressOf(message.Envelope.From), TraceHeaders.AddressOf(to.Path),
+                    Reason: (isJunk ? DeliveryOutcomes.Junk : DeliveryOutcomes.NotJunk) + reason));
+            }
         }
     }
 }
