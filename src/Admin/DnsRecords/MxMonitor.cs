@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Storage;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores;
 
@@ -10,6 +11,7 @@ namespace MailCluster.Admin.DnsRecords;
 internal sealed class MxMonitor(ISqlEngine engine, IServiceProvider services, TimeProvider time)
 {
     private const int DomainsPerBatch = 20;
+    private const string Right = "right";
     private const string Unknown = "unknown";
 
     /// <summary>A list waits for its lookups, and a tenant's name server may never answer.</summary>
@@ -35,20 +37,29 @@ internal sealed class MxMonitor(ISqlEngine engine, IServiceProvider services, Ti
     {
         var now = time.GetUtcNow();
         var states = await Task.WhenAll(domains.Select(async domain =>
-            now - domain.Checked < (domain.State == "right" ? RightLifetime : OtherLifetime) ? domain
+            now - domain.Checked < (domain.State == Right ? RightLifetime : OtherLifetime) ? domain
             : domain with
             {
-                State = await LookUpAsync(domain.Name, timeout) ?? domain.State ?? Unknown, Checked = now,
+                State = await LookUpAsync(domain.Name, timeout)
+                    ?? (domain.State is null or Right ? Unknown : domain.State),
+                Checked = now,
             })).WaitAsync(cancellationToken);
         if (states.Except(domains).ToArray() is [_, ..] changed)
         {
-            await States.SetAsync(changed, cancellationToken);
+            try
+            {
+                await States.SetAsync(changed, cancellationToken);
+            }
+            catch (StoreUnavailableException)
+            {
+                // The overview must open on a full disk. The next check stores the results.
+            }
         }
 
         return states;
     }
 
-    /// <summary>Returns null if DNS fails, so that the earlier result stays.</summary>
+    /// <summary>Returns null if DNS fails, so that an earlier warning stays.</summary>
     private async Task<string?> LookUpAsync(string domain, TimeSpan timeout)
     {
         var (records, hosts) = (services.GetRequiredService<DomainRecords>(), services.GetRequiredService<MailHosts>());

@@ -25,6 +25,10 @@ public sealed partial class ConsoleDnsTests(ConsoleSite site) : IClassFixture<Co
 
         Assert.DoesNotContain("cannot receive mail", (await admin.GetAsync("/tenant")).Text, StringComparison.Ordinal);
         Assert.Contains("Receives mail", (await admin.GetAsync("/domains")).Text, StringComparison.Ordinal);
+
+        site.Dns.SetFault(tenant.Domain, DnsFault.ServerFailure);
+        site.Sql("UPDATE domain_mx SET checked = 0");
+        Assert.Contains("DNS did not answer", (await admin.GetAsync("/domains")).Text, StringComparison.Ordinal);
     }
 
     [Fact]
