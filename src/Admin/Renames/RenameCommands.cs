@@ -123,7 +123,7 @@ internal static class RenameCommands
         {
             terminal.Line(string.Create(
                 CultureInfo.InvariantCulture,
-                $"The change includes {done.Targets:N0} alias targets and {done.Queued:N0} queued messages."));
+                $"Changed with it: {done.Targets:N0} alias targets, {done.Queued:N0} queued messages."));
         }
 
         DryRunOption.Print(terminal.Output, done.References);
