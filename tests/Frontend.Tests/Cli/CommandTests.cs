@@ -65,8 +65,8 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
     }
 
     [Theory]
-    [InlineData("@home")]
-    [InlineData("--url")]
+    [InlineData("@home-office")]
+    [InlineData("--config")]
     [InlineData("[suggest]")]
     public async Task A_password_is_the_argument_as_it_was_typed(string password)
     {

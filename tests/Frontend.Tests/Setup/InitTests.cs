@@ -208,10 +208,10 @@ public sealed class InitTests : IDisposable
     {
         await InterruptedInitAsync(firstDomain);
 
-        var run = await _host.InitAsync("--password", "second");
+        var run = await _host.InitAsync("--password", "the second");
 
         Assert.Equal((0, ""), (run.Code, run.Error));
-        await AssertPasswordAsync("admin", "example.org", "second");
+        await AssertPasswordAsync("admin", "example.org", "the second");
         await using var store = await _host.OpenStoreAsync();
         Assert.Equal("example.org", Assert.Single(await store.Directory.ListDomainsAsync(null, 9, Cancelled)).Name);
         Assert.Single(await store.Tenants.ListAsync(null, 9, Cancelled));
