@@ -10,6 +10,7 @@ using MailCluster.Admin.Certificates;
 using MailCluster.Admin.Cluster;
 using MailCluster.Admin.Collections;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Containment;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Dkim;
@@ -41,6 +42,7 @@ using MailCluster.Admin.SenderLists;
 using MailCluster.Admin.Sending;
 using MailCluster.Admin.Sessions;
 using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Switches;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Tokens;
 using MailCluster.Admin.Trace;
@@ -102,6 +104,10 @@ internal static class AdminFeatures
             () => RenameJson.Default, RenameCommands.AddTo),
         new([typeof(ReferenceOperations), typeof(Storage.References.ReferenceStore)], ReferenceEndpoints.Map,
             () => ReferenceJson.Default, ReferenceCommand.AddTo),
+        new([typeof(SwitchOperations), typeof(SwitchStore)], SwitchEndpoints.Map, () => SwitchJson.Default,
+            SwitchCommand.AddTo),
+        new([typeof(ContainmentOperations), typeof(ContainmentStore)], ContainmentEndpoints.Map,
+            () => ContainmentJson.Default, ContainmentCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),
         new([typeof(ExportOperations), typeof(ExportStore), typeof(SettingsImportOperations),
                 typeof(Storage.Transfers.SettingsStore)], ExportEndpoints.Map, () => ExportJson.Default,

@@ -27,6 +27,10 @@ internal static class OriginText
         return string.Join(' ', parts);
     }
 
+    /// <summary>Returns a pattern for LIKE that matches the origins and routes of a user.</summary>
+    public static string PatternOf(TenantId tenant, AccountId user) =>
+        string.Create(CultureInfo.InvariantCulture, $"_ {tenant.Value} {user.Value} %");
+
     public static MailOrigin? ReadOrigin(string? text)
     {
         Span<long> numbers = stackalloc long[5];

@@ -325,11 +325,18 @@ public sealed class AccountDirectory : IDisposable
         var expansion = NewExpansion(tenant);
         expansion.Follow(
             origin, spelling, first.Alias!, 0, first.ActiveMailbox,
-            new(RouteKind.Forward, tenant, first.Account?.Id ?? default));
+            new(RouteKind.Forward, tenant, first.Account?.Id ?? default), first.Account);
         while (expansion.TryNext(out var target))
         {
             var mayPassOn = JunkControl.RelayTarget.Accepts(target.Name.LocalPart);
-            if (await FindDomainAsync(target.Name.Domain, cancellationToken) is not { } domain)
+            var domain = await FindDomainAsync(target.Name.Domain, cancellationToken);
+            if (target.Confined is { } confined && domain?.Tenant != confined.Tenant)
+            {
+                expansion.Keep(confined);
+                continue;
+            }
+
+            if (domain is null)
             {
                 // The next server might take a local part that the sender has chosen for a route to another domain.
                 if (_options.ForwardsElsewhere && (mayPassOn || !target.IsWildcard))
@@ -356,7 +363,7 @@ public sealed class AccountDirectory : IDisposable
                 var user = entry.Account?.Id ?? (domain.Tenant == target.Route.Tenant ? target.Route.User : default);
                 expansion.Follow(
                     target.Name, target.Path.LocalPart, entry.Alias, target.Depth, entry.ActiveMailbox ?? target.Owner,
-                    new(RouteKind.Forward, domain.Tenant, user));
+                    new(RouteKind.Forward, domain.Tenant, user), entry.Account ?? target.Confined);
             }
             else if (entry.Account is null && domain.Relay is not null && mayPassOn)
             {

@@ -12,7 +12,7 @@ namespace MailCluster.Actors.Accounts;
 internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsMax)
 {
     private readonly Queue<Target> _targets = new();
-    private readonly HashSet<AddressName> _followed = [];
+    private readonly HashSet<(AddressName Name, AccountId? Confined)> _followed = [];
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
     private readonly HashSet<(SmtpPath Path, MailboxId? Owner, MailRoute Route)> _seenRemote = [];
@@ -53,10 +53,14 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// <param name="owner">The mailbox of the last user whose forwarding led to this alias, or null.</param>
     /// <param name="route">Names the tenant and the user who forward to the targets.</param>
     /// <param name="spelling">The local part of the name, before it was folded.</param>
+    /// <param name="forwarder">The user in <paramref name="route"/>, whose switch applies to the targets.</param>
     public void Follow(
-        AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route)
+        AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route,
+        AccountRecord? forwarder = null)
     {
-        if (!_followed.Add(name))
+        // An alias that was first reached through a confined user must still lead outside for everybody else.
+        var confined = forwarder is { MayForwardOutside: false } ? forwarder : null;
+        if (!_followed.Add((name, confined?.Id)))
         {
             return;
         }
@@ -83,7 +87,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
                 _targets.Enqueue(new Target(
                     target, isSameName ? new(spelling, target.Domain) : path, depth + 1, target == name, owner)
                 {
-                    Route = route, IsWildcard = isSameName,
+                    Route = route, IsWildcard = isSameName, Confined = confined,
                 });
             }
         }
@@ -123,6 +127,15 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         }
 
         return true;
+    }
+
+    /// <summary>Delivers to a user's own mailbox in place of a target that the user may not forward to.</summary>
+    public void Keep(AccountRecord user)
+    {
+        if (_seen.Add(user.Id.Mailbox))
+        {
+            _mailboxes.Add(user.Id.Mailbox);
+        }
     }
 
     public void AddRemote(in Target target)
@@ -172,5 +185,8 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         public bool IsWildcard { get; init; }
 
         public MailRoute Route { get; init; }
+
+        /// <summary>The user whose forwarding led here, if that user may not forward outside the tenant.</summary>
+        public AccountRecord? Confined { get; init; }
     }
 }

@@ -163,6 +163,7 @@ public sealed class PasswordVerifier : IDisposable
             {
                 null => "no such user",
                 { Suspended: true } => "the user or the tenant is suspended",
+                { IsContained: true } => "the account is contained as stolen",
                 { HasNoLogin: true } => "a shared mailbox or a room, whose account is disabled in the directory",
                 { MustChangePassword: true } => "the user must first choose a new password in the console",
                 { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
@@ -221,7 +222,11 @@ public sealed class PasswordVerifier : IDisposable
         new(Identity(account) with { AppPassword = appPassword });
 
     private static SaslIdentity Identity(AccountRecord account) =>
-        new(account.Id, account.Tenant, account.Address) { Password = account.PasswordStamp };
+        new(account.Id, account.Tenant, account.Address)
+        {
+            Password = account.PasswordStamp,
+            SwitchedOff = account.SwitchedOff,
+        };
 
     /// <summary>
     /// Checks that the authorization identity is empty or the user's own. Acting as another user (RFC 4616 §2) is not

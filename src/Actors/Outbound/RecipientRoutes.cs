@@ -43,6 +43,11 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     public async ValueTask<RecipientVerdict> ResolveAsync(
         SmtpPath path, SmtpPath from, SendingParty party, CancellationToken cancellationToken)
     {
+        if (party is { Login: { } sender, IsFilter: false } && !await MaySendAsync(sender))
+        {
+            return new RecipientVerdict.SendingOff();
+        }
+
         var mayRelay = party.User is not null || party.IsTrusted;
         var verdict = await ResolveAsync(path, mayRelay ? party.User?.Tenant ?? default : null, cancellationToken);
         if (party is not { Login: { } user, IsTrusted: false } || verdict is not RecipientVerdict.Local to)
@@ -110,6 +115,26 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         return verdict is RecipientVerdict.Local to
             ? await Border.WithoutBlockedAsync(tenant, path, to, senderAddresses) ?? Unknown : verdict;
     }
+
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> MaySendAsync(SaslIdentity user) =>
+        await directory.FindLoginAsync(user.Address, CancellationToken.None) is not { MaySend: false };
+
+    /// <summary>
+    /// Returns whether the user's script may pass mail on to the address. If that address is a colleague's who forwards
+    /// to a remote server, the colleague's switch decides.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> MayForwardAsync(SaslIdentity user, string address) =>
+        await directory.FindLoginAsync(user.Address, CancellationToken.None) is not { MayForwardOutside: false }
+        || await AnywhereAsync(address, user.Tenant, CancellationToken.None) switch
+        {
+            RecipientVerdict.Unavailable => false,
+            RecipientVerdict.Local to =>
+                to.Elsewhere.All(static target => target.IsForRelayDomain || target.Route.User != default)
+                && !await Border.IsCrossedAsync(user.Tenant, SmtpAddress.Read(address), to.Expansion),
+            _ => true,
+        };
 
     /// <summary>Returns whether this is a valid SRS address in a hosted domain.</summary>
     internal async ValueTask<bool> IsReturnAddressAsync(SmtpPath path, CancellationToken cancellationToken) =>

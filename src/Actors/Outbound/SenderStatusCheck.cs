@@ -9,11 +9,15 @@ namespace MailCluster.Actors.Outbound;
 
 /// <summary>
 /// Decides before each attempt whether a queued message may be sent. Mail from a suspended or removed user, domain or
-/// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires.
+/// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires. The same
+/// holds for mail that was queued before its user's switch for sending or forwarding was turned off.
 /// </summary>
 internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwners owners)
 {
     public const string SuspendedText = "The account that sends or forwards this message is suspended";
+    public const string SwitchedOffText = "Sending or forwarding is turned off for the account";
+
+    private static readonly RemoteReply SwitchedOff = new(0, "4.7.1", SwitchedOffText);
 
     private static readonly RemoteReply Suspended = new(0, "4.7.1", SuspendedText);
 
@@ -52,7 +56,8 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
     {
         try
         {
-            return await OfSenderAsync(row) ?? await OfCauseAsync(row) ?? await OfForwarderAsync(row);
+            return await OfSenderAsync(row) ?? await OfCauseAsync(row) ?? await OfForwarderAsync(row)
+                ?? await OfForwardingSwitchAsync(row);
         }
         catch (StoreUnavailableException)
         {
@@ -86,7 +91,9 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
 
         if (await directory.FindLoginAsync(user, CancellationToken.None) is { } account)
         {
-            return account.Suspended ? Suspended : null;
+            // A DSN and the mail of a tenant's script are not the user's own.
+            var isOwn = row.Envelope.Origin is not ({ Kind: OriginKind.Report } or { User.Value: 0 });
+            return account.Suspended ? Suspended : isOwn && !account.MaySend ? SwitchedOff : null;
         }
 
         // An out-of-office reply records the original recipient as its user, and that address may be an alias.
@@ -112,6 +119,32 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         // The sender of mail for a user who has been removed must still get the bounce.
         return isReport ? charge.IsBudget && await owners.IsSuspendedAsync(charge.Tenant) ? Suspended : null
             : id != default ? Removed : null;
+    }
+
+    /// <summary>A copy that several users forward is sent if one of them may do so.</summary>
+    private async ValueTask<RemoteReply?> OfForwardingSwitchAsync(SpoolRow row)
+    {
+        if (row.Remote is { Clearance: null, ForwardedBy: { } address })
+        {
+            // A row of version 0.6.0 names only the address that has received the message.
+            return await directory.FindLoginAsync(address, CancellationToken.None) is { MayForwardOutside: false }
+                ? SwitchedOff : null;
+        }
+
+        if (row.Remote!.Clearance is not { Route: { Kind: RouteKind.Forward, User.Value: > 0 } route })
+        {
+            return null;
+        }
+
+        foreach (var user in route.OtherUsers.Prepend(route.User))
+        {
+            if (await owners.FindAsync(user.Mailbox) is not { MayForwardOutside: false })
+            {
+                return null;
+            }
+        }
+
+        return SwitchedOff;
     }
 
     private async ValueTask<RemoteReply?> OfForwarderAsync(SpoolRow row)

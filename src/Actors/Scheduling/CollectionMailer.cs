@@ -71,10 +71,15 @@ internal sealed class CollectionMailer(
         }
     }
 
-    /// <summary>Returns null if none of the recipients exists any more.</summary>
+    /// <summary>Returns null if none of the recipients exists any more, or if the user may not send.</summary>
     private async ValueTask<AcceptedMessage?> AcceptAsync(CollectionMail mail, SaslIdentity user)
     {
         var traits = (MessageTraits)mail.Flags;
+        if ((traits & MessageTraits.CalendarOnly) == 0 && !await routes.MaySendAsync(user))
+        {
+            return null;
+        }
+
         if ((traits & MessageTraits.CalendarOnly) == 0
             && !await routes.IsOwnAsync(mail.Sender, user, CancellationToken.None))
         {

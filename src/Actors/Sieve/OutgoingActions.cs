@@ -17,6 +17,7 @@ internal sealed class OutgoingActions(
     public const string DefaultRejection = "The recipient's mail filter rejected the message";
 
     private const string Junk = "the message is junk";
+    private const string SendingOff = "sending is turned off";
     private const string Forged = "the sender failed SPF";
     private const string Undeliverable = "its address accepts no mail, or the text is too long";
 
@@ -29,6 +30,7 @@ internal sealed class OutgoingActions(
             plan.Message.Beginning.Span, sender, [recipient, plan.Mailbox.Address, .. action.Addresses]);
         var why = plan.Message.IsJunk ? Junk
             : !MayAnswer(plan) ? Forged
+            : action.Level == SieveLevel.User && !await routes.MaySendAsync(plan.Mailbox.User) ? SendingOff
             : hindrance != ReplyHindrance.None ? Describe(hindrance)
             : await replies.FindAsync(plan.Mailbox.Id, CancellationToken.None) is { } own
                 && AutomaticReply.IsInForce(own, plan.Now) ? "the user's out-of-office reply is on"
@@ -71,6 +73,16 @@ internal sealed class OutgoingActions(
         var from = await FromAsync(plan, action.From, plan.Mailbox.Address);
         foreach (var to in action.Target.To.Concat(action.Target.Cc))
         {
+            // A notification can quote the message, so it counts as forwarding too.
+            var obstacle = action.Level != SieveLevel.User ? null
+                : !await routes.MaySendAsync(plan.Mailbox.User) ? SendingOff
+                : !await routes.MayForwardAsync(plan.Mailbox.User, to) ? Redirects.ForwardingOff : null;
+            if (obstacle is not null)
+            {
+                plan.Report.Add(SieveEffect.Skipped, $"<{to}> was not notified: {obstacle}");
+                continue;
+            }
+
             var mail = await reports.ComposeAsync(
                 to, plan.Mailbox.User, from.Address, plan.Now,
                 body => GeneratedMail.Notification(plan, action, from, to, body),

@@ -17,6 +17,8 @@ namespace MailCluster.Actors.Sieve;
 internal sealed class Redirects(
     RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited)
 {
+    public const string ForwardingOff = "forwarding to outside addresses is turned off";
+
     /// <summary>Sender lists are matched against no more From addresses than this.</summary>
     private const int AuthorsMax = 10;
 
@@ -40,6 +42,12 @@ internal sealed class Redirects(
         if (!await HasPermittedAuthorAsync(plan, header))
         {
             Keep(plan, action, SieveEffect.Failed, "From was changed to an address that the user may not send from");
+            return;
+        }
+
+        if (action.Level == SieveLevel.User && !await routes.MayForwardAsync(plan.Mailbox.User, action.Address))
+        {
+            Keep(plan, action, SieveEffect.Skipped, ForwardingOff);
             return;
         }
 

@@ -50,11 +50,21 @@ public sealed record AccountRecord(
     /// <summary>The password works only in the console, and only to choose a new one.</summary>
     internal bool MustChangePassword { get; init; }
 
-    /// <summary>The directory has the user as a shared mailbox or a room, which only receives mail.</summary>
+    /// <summary>The user only receives mail: a directory's shared mailbox or room, or a contained account.</summary>
     internal bool HasNoLogin { get; init; }
 
     /// <summary>The id of the user's LDAP entry, or null for a local user. The directory checks the password.</summary>
     internal string? DirectoryKey { get; init; }
+
+    /// <summary>The account was stolen. It has no login, and all its switches are off, until it is released.</summary>
+    internal bool IsContained { get; init; }
+
+    /// <summary>The switches that are off for the user, including those that follow the tenant's default.</summary>
+    internal UserSwitches SwitchedOff { get; init; }
+
+    internal bool MaySend => (SwitchedOff & UserSwitches.Sending) == 0;
+
+    internal bool MayForwardOutside => (SwitchedOff & UserSwitches.OutsideForwarding) == 0;
 
     internal bool HasSecondFactor { get; init; }
 

@@ -52,6 +52,8 @@ internal sealed class ForwardingOperations(
                 return conflict;
             }
 
+            caller.Warn(account.MayForwardOutside ? null
+                : "Forwarding to outside addresses is turned off for this user. Such mail stays in the mailbox.");
             var view = View(account, targets);
             return view with { Warnings = await aliasTargets.WarningsAsync(caller, view.Targets, cancellationToken) };
         });

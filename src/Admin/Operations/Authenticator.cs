@@ -82,7 +82,7 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id },
         Step(row.HasSecondFactor, row.TenantRequiresSecondFactor));
 
-    private static Login? Of(AccountRecord? user) => user is null or { Suspended: true } ? null : new(
+    private static Login? Of(AccountRecord? user) => user is not { Suspended: false, IsContained: false } ? null : new(
         user.Id.Value,
         Stamp(user.Keys is { } keys ? keys.StoredKey.AsSpan() : Encoding.UTF8.GetBytes(user.ForeignHash ?? "")),
         new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },

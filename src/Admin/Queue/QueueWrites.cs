@@ -14,7 +14,7 @@ namespace MailCluster.Admin.Queue;
 /// <summary>Commits an administrator's changes to the queue and notifies the actors that deliver the mail.</summary>
 internal sealed class QueueWrites(
     ICommitter committer, Spool delivery, OutboundMail outbound, SenderReports reports, MailTrace trace,
-    TimeProvider time)
+    UnbouncedMail unbounced, TimeProvider time)
 {
     private static readonly RemoteReply Removed = new(0, "5.7.1", "An operator has removed the message from the queue");
 
@@ -77,6 +77,36 @@ internal sealed class QueueWrites(
             Withdraw(message);
             delivery.Committed(report.Rows);
         }
+    }
+
+    /// <summary>
+    /// Removes the mail of a stolen account without bounces. Other people's mail that it has forwarded may exist
+    /// nowhere else, so that mail goes to the user's mailbox.
+    /// </summary>
+    /// <inheritdoc cref="MakeDueAsync"/>
+    public async Task RemoveOfUserAsync(Caller caller, AccountId user, ImmutableArray<SpoolRow> rows)
+    {
+        List<SpoolRow> kept = [];
+        foreach (var message in rows
+            .Where(row => row.Envelope.Origin is { } origin && origin.User != user).GroupBy(static row => row.Body))
+        {
+            // The message is kept even if its sender has asked for no bounce.
+            kept.AddRange(await unbounced.KeepAllAsync(message));
+        }
+
+        await CommitAsync(Entry(caller, "queue.remove", rows),
+        [
+            .. kept.Select(static row => new StoreOperation.InsertSpool(row)),
+            .. rows.Select(static row => new StoreOperation.TakeSpooled(row.Id)),
+        ]);
+        foreach (var row in rows)
+        {
+            SpoolSender.Trace(trace, row, TraceKind.Removed, "removed from the queue by an operator");
+        }
+
+        Withdraw(rows);
+        unbounced.Committed(kept);
+        delivery.Committed([.. kept]);
     }
 
     private static AuditEntry Entry(Caller caller, string action, ImmutableArray<SpoolRow> rows) =>

@@ -90,6 +90,7 @@ internal static class UserCommand
     /// </summary>
     internal static string State(UserView user) =>
         user.Suspended ? "suspended"
+        : user.Contained ? "contained"
         : user.FromDirectory ? "active, from the directory"
         : !user.CanLogIn ? "no password"
         : user.ForeignScheme is { } scheme ? $"active, {scheme} until the next login"

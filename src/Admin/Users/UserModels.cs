@@ -22,6 +22,10 @@ public sealed record UserView(
     [Description(NewUser.MustChangeDescription)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool MustChangePassword { get; init; }
+
+    [Description("The account was stolen, and cannot log in or send until it is released")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Contained { get; init; }
 }
 
 public sealed record NewUser(

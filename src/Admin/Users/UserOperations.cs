@@ -114,6 +114,7 @@ internal sealed class UserOperations(
             return weak;
         }
 
+        caller.Warn(account.IsContained ? "The account is contained, and cannot log in until it is released." : null);
         using var audit = caller.Audit("user.password", account);
         var change = password.Value is ForeignPassword.Hash hash
             ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
@@ -195,6 +196,7 @@ internal sealed class UserOperations(
     {
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
+        Contained = row.IsContained,
         MustChangePassword = row.MustChangePassword,
     };
 

@@ -111,7 +111,8 @@ internal sealed class Outbox(
             return UnknownUser;
         }
 
-        return local.Mailboxes.IsEmpty ? Sent
+        return !await routes.MaySendAsync(user) ? NotDelivered
+            : local.Mailboxes.IsEmpty ? Sent
             : await quotas.CheckAsync(local, size, CancellationToken.None) is not RecipientVerdict.Local ? NotDelivered
             : await routes.TenantOfAsync(address, CancellationToken.None) == user.Tenant ? Delivered
             : Sent;

@@ -8,6 +8,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -93,6 +94,7 @@ internal sealed class DavLogins(
         && CryptographicOperations.FixedTimeEquals(
             MemoryMarshal.AsBytes(header.AsSpan()), MemoryMarshal.AsBytes(last.Header.AsSpan()))
         && await directory.FindLoginAsync(last.User.Address, http.RequestAborted) is { Suspended: false } now
+        && !now.SwitchedOff.HasFlag(UserSwitches.Dav)
         && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
             == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
         && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
@@ -184,6 +186,8 @@ internal sealed class DavLogins(
             return (null, DavError.Unavailable);
         }
 
+        var switchedOff = ProtocolSwitch.Refuse(answer, UserSwitches.Dav);
+        answer = switchedOff ?? answer;
         if (((answer as SaslAnswer.PasswordAccepted)?.Identity ?? (answer as SaslAnswer.Account)?.Identity) is { } user)
         {
             settings.CountLogin(scheme, "accepted");
@@ -196,6 +200,7 @@ internal sealed class DavLogins(
         settings.CountLogin(scheme, "refused");
         limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
         Trace(http, name, name is null ? "the Kerberos ticket was refused"
+            : switchedOff is not null ? ProtocolSwitch.IsOff
             : await verifier.ExplainAsync(name, CancellationToken.None));
         return (null, Unauthorized);
     }

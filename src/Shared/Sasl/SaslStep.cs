@@ -80,6 +80,9 @@ public enum SaslPackage
 /// <summary>An authenticated user.</summary>
 public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Address)
 {
+    /// <summary>The switches that were off at the time of the login.</summary>
+    internal UserSwitches SwitchedOff { get; init; }
+
     /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
 

@@ -30,6 +30,9 @@ public abstract record RecipientVerdict
     /// </summary>
     public sealed record ForeignSender : RecipientVerdict;
 
+    /// <summary>Sending is turned off for the user who has logged in: 550 5.7.1.</summary>
+    internal sealed record SendingOff : RecipientVerdict;
+
     /// <summary>The user is suspended: 550 5.2.1.</summary>
     public sealed record Disabled : RecipientVerdict;
 

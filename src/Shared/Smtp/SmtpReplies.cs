@@ -60,6 +60,7 @@ internal static class SmtpReplies
     public static readonly SmtpEffect.Reply MailboxFull = Of(452, "4.2.2", "Mailbox full, try again later");
     public static readonly SmtpEffect.Reply MailboxFullForGood = Of(552, "5.2.2", "Mailbox full");
     public static readonly SmtpEffect.Reply RelayDenied = Of(550, "5.7.1", "Unable to relay");
+    internal static readonly SmtpEffect.Reply SendingOff = Of(550, "5.7.1", "Sending is turned off for this account");
     public static readonly SmtpEffect.Reply ForeignSender =
         Of(550, "5.7.1", "This sender address is not one of yours");
     public static readonly SmtpEffect.Reply StoreUnavailable =

@@ -67,6 +67,14 @@ internal static class AccessFeatures
             OfUser("web_session", null, owner: "login").Transient("users log in again")),
         new("forced password change", OwnRow(OwnerKind.User, Authority.Tenant, Flag("must_change_password").Or(0))),
         new(
+            "switches",
+            OwnRow(OwnerKind.Tenant, Authority.Tenant, Switches("switches_off")),
+            OwnRow(OwnerKind.User, Authority.Tenant, Switches("switches_off"), Switches("switches_on")) with
+            {
+                IsIndivisible = true,
+            }),
+        new("containment", OwnRow(OwnerKind.User, Authority.Tenant, Number("contained", 0, 2).Or(0))),
+        new(
             "open invitations",
             OfUser("invitation", "owner", owner: "owner").LeftOut("their links lead to this server"),
             OfTenant("invitation").LeftOut("their links lead to this server")),
@@ -74,6 +82,9 @@ internal static class AccessFeatures
 
     /// <summary>The help desk or a tenant administrator, but never an administrator of the host.</summary>
     private static DeclaredColumn TenantRole() => Number("role", 2, 3);
+
+    private static DeclaredColumn Switches(string name) =>
+        Number(name, 0, (long)Shared.Accounts.UserSwitches.All).Or(0);
 
     private static DeclaredColumn[] ScramKeys() =>
     [

@@ -22,7 +22,8 @@ internal static class DirectoryReads
         + "CAST(a.suspended OR t.is_suspended <> 0 AS integer), a.credential_version, a.foreign_hash, a.app_passwords, "
         + "a.has_second_factor, t.requires_second_factor, "
         + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant), "
-        + "a.directory_no_login, a.display_name, a.must_change_password "
+        + "a.directory_no_login, a.display_name, a.must_change_password, a.contained, "
+        + "a.switches_off | (t.switches_off & (~a.switches_on)) "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -116,6 +117,7 @@ internal static class DirectoryReads
     private static AccountRecord Account(ISqlRow row)
     {
         var directoryKey = row.IsNull(15) ? null : row.Text(15);
+        var isContained = row.Number(19) != 0;
 
         // An account with only app passwords has a salt but no keys.
         var keys = row.IsNull(7) || directoryKey is not null ? null
@@ -135,7 +137,9 @@ internal static class DirectoryReads
             DirectoryKey = directoryKey,
             DisplayName = row.IsNull(17) ? null : PersonName.Clean(row.Text(17)),
             MustChangePassword = directoryKey is null && row.Number(18) != 0,
-            HasNoLogin = directoryKey is not null && row.Number(16) != 0,
+            HasNoLogin = isContained || (directoryKey is not null && row.Number(16) != 0),
+            IsContained = isContained,
+            SwitchedOff = isContained ? UserSwitches.All : (UserSwitches)row.Number(20),
             ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
             AppPasswords = row.IsNull(12)
                 ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),

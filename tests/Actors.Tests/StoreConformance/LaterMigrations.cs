@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoSwitches +
         UndoFormerNames +
         UndoPasswordRule +
         UndoSubjectsAndMx +
@@ -50,6 +51,10 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    private const string UndoSwitches =
+        "ALTER TABLE account DROP COLUMN switches_off; ALTER TABLE account DROP COLUMN switches_on; "
+        + "ALTER TABLE account DROP COLUMN contained; ALTER TABLE tenant DROP COLUMN switches_off; ";
 
     private const string UndoFormerNames = "DROP TABLE former_name; ";
 

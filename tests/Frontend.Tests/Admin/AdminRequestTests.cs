@@ -65,6 +65,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "tenants/t/senders", """{"action":"block","senders":["bulk.test"]}"""),
         ("POST", $"users/{Ann}/senders", """{"action":"allow","senders":["a@far.test"]}"""),
         ("PUT", "tenants/t/quarantine", """{"enabled":false,"keepFor":"7d"}"""),
+        ("PATCH", "tenants/t/switches", SwitchRoles.Change),
+        ("PATCH", $"users/{Ann}/switches", SwitchRoles.Change),
         ("PUT", "tenants/t/trace", """{"subjects":false}"""),
         ("POST", "domains/json.test/relay/test", """{"recipient":"old"}"""),
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),

@@ -207,6 +207,7 @@ internal static class RoleTable
         .. s_directory,
         .. s_users,
         .. OnboardingRoles.Rows,
+        .. SwitchRoles.Rows,
         .. SieveRoles.Rows,
         .. s_host,
         .. PolicyRoles.Rows,

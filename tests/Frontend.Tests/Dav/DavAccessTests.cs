@@ -69,6 +69,18 @@ public sealed class DavAccessTests(DavNode node)
     }
 
     [Fact]
+    public async Task The_switch_applies_to_an_open_connection()
+    {
+        using var ann = await node.NewUserAsync();
+        string[] dav = ["dav"];
+        Assert.Equal(200, (await ann.SendAsync("OPTIONS", "/dav/")).Status);
+        await node.AdminAsync("PATCH", $"users/{ann.Address}/switches", new { off = dav });
+        Assert.Equal(401, (await ann.SendAsync("OPTIONS", "/dav/")).Status);
+        await node.AdminAsync("PATCH", $"users/{ann.Address}/switches", new { on = dav });
+        Assert.Equal(200, (await ann.SendAsync("OPTIONS", "/dav/")).Status);
+    }
+
+    [Fact]
     public async Task Failed_logins_count_toward_the_limits_of_the_mail_protocols()
     {
         using var ann = await node.NewUserAsync();

@@ -140,6 +140,8 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"user reply ann@{d} --text Away. --time-zone Europe/Berlin",
         $"user reply bob@{d} --text Back.",
         $"user reply bob@{d} --off",
+        $"tenant switches {d} --pop3 off",
+        $"user switches bob@{d} --pop3 on --sieve off",
         $"user suspend dee@{d}",
         $"sieve put ann@{d} {files}/own.sieve --activate",
         $"sieve put --tenant {d} {files}/all.sieve --activate",
@@ -168,6 +170,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         foreach (var sql in (string[])
         [
             "UPDATE account SET directory_key = 'guid', directory_suspended = 1, directory_no_login = 1, "
+                + "contained = 1, "
                 + $"must_change_password = 1, retention_days = 400 WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE alias SET from_directory = 1, from_group = 1 WHERE folded = 'staff' "
                 + "AND domain = (SELECT id FROM domain WHERE name = $1)",

@@ -42,6 +42,8 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
     /// <summary>The connection strings of the store and of its copy. Both are empty on SQLite.</summary>
     public (string Store, string Copy) Databases { get; private set; } = ("", "");
 
+    public LoopbackDns Dns => _dns;
+
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     private string BackupFile => Path.Combine(_scratch.FullName, BackupName);
@@ -76,6 +78,9 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
                 ["Node:Name"] = name,
                 ["Imap:Bindings:0:Name"] = "imap",
                 ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
+                ["Smtp:Bindings:1:Name"] = "submission",
+                ["Smtp:Bindings:1:Role"] = "Submission",
+                ["Smtp:Bindings:1:Endpoint"] = "127.0.0.1:0",
                 ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Web:Bindings:0:Tls"] = "None",
                 ["Restore:Directory"] = _scratch.FullName,

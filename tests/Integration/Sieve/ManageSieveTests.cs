@@ -14,7 +14,7 @@ public sealed class ManageSieveNode : IDisposable
 {
     public ManageSieveNode()
     {
-        NodeSettings settings = new(Workplace) { SeedUsers = 6 };
+        NodeSettings settings = new(Workplace) { SeedUsers = 7 };
         ImapNode.Configure(settings);
         settings.Root["Sieve"] = new JsonObject
         {
@@ -147,6 +147,28 @@ public sealed class ManageSieveTests(ManageSieveNode fixture) : IClassFixture<Ma
         Ask(owner, $"CHECKSCRIPT \"redirect \\\"{missing}\\\";\"", warning);
         Ask(owner, $"PUTSCRIPT \"typo\" \"redirect \\\"{missing}\\\";\"", warning);
         Ask(owner, "DELETESCRIPT \"typo\"", "OK");
+    }
+
+    [Fact]
+    public void Changes_are_audited_and_the_switch_ends_the_session()
+    {
+        using Dialogue owner = LogIn(7, "OK");
+        Ask(owner, "PUTSCRIPT \"a\" \"invalid\"", "NO");
+        Ask(owner, "PUTSCRIPT \"a\" \"keep;\"", "OK");
+        Ask(owner, "SETACTIVE \"a\"", "OK");
+        Ask(owner, "DELETESCRIPT \"a\"", "NO");
+        Ask(owner, "RENAMESCRIPT \"a\" \"b\"", "OK");
+        Ask(owner, "SETACTIVE \"\"", "OK");
+        Ask(owner, "DELETESCRIPT \"b\"", "OK");
+
+        Assert.Equal(
+            ["sieve.remove", "sieve.deactivate", "sieve.rename", "sieve.activate", "sieve.put"],
+            _node.Admin("audit", "--actor", Node.User(7)).Split()
+                .Where(word => word.StartsWith("sieve.", StringComparison.Ordinal)));
+
+        _node.Admin("user", "switches", Node.User(7), "--sieve", "off");
+        Assert.StartsWith("BYE", owner.ReadLine(), StringComparison.Ordinal);
+        LogIn(7, "NO").Dispose();
     }
 
     private static string Authenticate(int user) => "AUTHENTICATE \"PLAIN\" \""

@@ -6,6 +6,17 @@ internal static partial class PageTable
     [
         new("/user/sessions?address={user}", Who.LoggedIn,
             new FormRow("end", Who.LoggedIn, "id=a-1"), new FormRow("end-all", Who.LoggedIn)),
+        new("/user/switches?address={user}", Who.LoggedIn, new FormRow("save", Who.Admins, "pop3=off")),
+        new("/tenant/switches?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "pop3=off")),
+        new("/user?address={user}", Who.LoggedIn, new FormRow("contain", Who.Admins)) { IsShown = false },
+        new("/user/contain?address={user}", Who.Staff,
+            new FormRow("contain", Who.Admins), new FormRow("release", Who.Admins),
+            new FormRow("remove-forwarding", Who.Admins), new FormRow("remove-filter", Who.Admins, "name=hidden"),
+            new FormRow("remove-queued", Who.Admins))
+        {
+            Prepare = tenant => tenant.Site.ApiAsync(
+                HttpMethod.Put, $"users/{tenant.User}/sieve/hidden", new { content = "keep;", activate = true }),
+        },
         new("/user/rename?address={user}", Who.Admins, new FormRow("rename", Who.Admins, "name=lee@{domain}&alias=on")),
         new("/user/export?address={user}", Who.Owners, new FormRow("export", Who.Owners, "format=mbox")),
         new("/domain/rename?domain={domain}", Who.Host,

@@ -143,6 +143,7 @@ public sealed class SenderReports(
         bool isTenants = false)
     {
         if (await routes.IsSuspendedAsync(user.Address, CancellationToken.None)
+            || (!isTenants && !await routes.MaySendAsync(user))
             || await routes.FromTenantAsync(recipient, user.Tenant, [from, user.Address])
                 is not RecipientVerdict.Local to)
         {

@@ -35,13 +35,18 @@ internal sealed class UnbouncedMail(
     /// <summary>Returns the rows that keep the copies, to be committed with the removal of the failed ones.</summary>
     /// <param name="bounce">The bounce that was written for the copies.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, ReportMail bounce)
+    public ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, ReportMail bounce) =>
+        KeepAllAsync(failed.Where(copy => MustBeKept(copy, bounce)).Select(static copy => copy.Row));
+
+    /// <param name="copies">Remote rows of one message, each with a clearance.</param>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<List<SpoolRow>> KeepAllAsync(IEnumerable<SpoolRow> copies)
     {
         List<SpoolRow> kept = [];
         HashSet<AccountId> served = [];
-        foreach (var copy in failed.Where(copy => MustBeKept(copy, bounce)))
+        foreach (var row in copies)
         {
-            var (row, route) = (copy.Row, copy.Row.Remote!.Clearance!.Route);
+            var route = row.Remote!.Clearance!.Route;
             var isHeld = route is { User.Value: 0, Kind: not (RouteKind.Direct or RouteKind.Return) };
             foreach (var id in route.UsersWithoutCopy.Where(served.Add))
             {
@@ -89,7 +94,8 @@ internal sealed class UnbouncedMail(
 
         // The limit or suspension that has stopped the copy until it expired will stop a remote bounce too.
         var isStopped = copy.Reply.Code == 0
-            && copy.Reply.Text is ForwardingBudgets.Reached or SenderStatusCheck.SuspendedText;
+            && copy.Reply.Text is ForwardingBudgets.Reached or SenderStatusCheck.SuspendedText
+                or SenderStatusCheck.SwitchedOffText;
         return bounce.Rows.IsEmpty || (isStopped && bounce.Rows.All(static row => row.Remote is not null));
     }
 

@@ -102,7 +102,7 @@ internal sealed class LoginWatch : IDisposable
         var isValid = user.AppPassword is { } number
             ? account.AppPasswords.Any(device => device.Number == number)
             : login.Password?.IsSamePassword(current) ?? true;
-        if (!isValid)
+        if (!isValid || account.SwitchedOff.HasFlag(ProtocolSwitch.Of(login.Protocol)))
         {
             return ConnectionEndReason.LoginRevoked;
         }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -114,6 +115,10 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             or SaslAnswer.Account { Identity: null })
         {
             _why = await services.Logins.ExplainAsync(name).ConfigureAwait(false);
+        }
+        else if (ProtocolSwitch.Refuse(answer, ProtocolSwitch.Of(protocol)) is { } refusal)
+        {
+            (answer, _why) = (refusal, ProtocolSwitch.IsOff);
         }
 
         return answer;

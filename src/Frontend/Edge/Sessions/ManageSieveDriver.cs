@@ -161,6 +161,7 @@ internal sealed class ManageSieveDriver(
     {
         var scripts = services.SieveScripts;
         var never = CancellationToken.None;
+        using var audit = ScriptAudit.Begin(request, session.User!, EdgeText.Of(turns.Connection.Remote.Address));
         try
         {
             return request switch

@@ -77,6 +77,9 @@ internal static class Rcpt
             case RecipientVerdict.ForeignSender:
                 context.Refuse(SmtpReplies.ForeignSender);
                 break;
+            case RecipientVerdict.SendingOff:
+                context.Refuse(SmtpReplies.SendingOff);
+                break;
             case RecipientVerdict.Disabled:
                 context.Refuse(SmtpReplies.DisabledUser);
                 break;

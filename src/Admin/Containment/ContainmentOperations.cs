@@ -1,0 +1,83 @@
+using System.Security.Cryptography;
+using MailCluster.Actors.Accounts;
+using MailCluster.Admin.AutoReplies;
+using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Queue;
+using MailCluster.Admin.Sieve;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Containment;
+
+/// <summary>Locks a thief out of an account. Unlike a suspended user, a contained one still receives mail.</summary>
+internal sealed class ContainmentOperations(
+    CallerDirectory lookup, ContainmentStore store, ForwardingOperations forwarding, SieveOperations sieve,
+    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, AccountOptions options)
+{
+    private const int ShownMax = 100;
+    private const int RowsPerCommit = 500;
+
+    public Task<Outcome<ContainmentView>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ReadTenant, address, cancel).RunAsync<ContainmentView>(async user =>
+        {
+            var targets = await forwarding.FindAsync(caller, address, cancel);
+            var scripts = await sieve.ListAsync(caller, new(address), cancel);
+            var reply = await replies.FindAsync(caller, address, cancel);
+            if ((targets.Refusal ?? scripts.Refusal ?? reply.Refusal) is { } refusal)
+            {
+                return refusal;
+            }
+
+            var queued = await store.ListQueuedAsync(user, default, ShownMax + 1, cancel);
+            return new ContainmentView(
+                user.IsContained, user.DirectoryKey is not null, targets.Value!.Targets, scripts.Value!.Items,
+                reply.Value!.Text.Length > 0, user.HasSecondFactor,
+                [
+                    .. queued.Take(ShownMax).Select(static row => new QueuedCopyView(
+                        row.Envelope.Sender, row.Envelope.Recipient, row.Queued, row.Remote!.ForwardedBy is not null)),
+                ],
+                queued.Length > ShownMax);
+        });
+
+    /// <summary>One commit does it all. Each node ends the user's sessions when it learns of that commit.</summary>
+    public Task<Refusal?> ContainAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
+        {
+            var keys = PasswordHasher.HashFor(null, RandomNumberGenerator.GetHexString(64), options.Iterations);
+            caller.Warn(user.DirectoryKey is null ? null
+                : "Change the password in the directory before you release the account.");
+            using var audit = caller.Audit("user.contain", user).Set("contained", user.IsContained, true)
+                .Set("appPasswords", user.AppPasswords.Length, 0);
+            return Refusal.From(await store.ContainAsync(user, keys, caller.IsHost, cancel), "user", address);
+        });
+
+    public Task<Refusal?> ReleaseAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
+        {
+            using var audit = caller.Audit("user.release", user).Set("contained", user.IsContained, false);
+            var refusal = Refusal.From(await store.ReleaseAsync(user, caller.IsHost, cancel), "user", address);
+            return refusal is null || caller.IsHost ? refusal
+                : Refusal.Forbidden($"The host has contained {user.Address}, so only the host can release it.");
+        });
+
+    public Task<Outcome<QueueChangeView>> RemoveQueuedAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync<QueueChangeView>(async user =>
+        {
+            // The tenant cannot read the entries that the queue writes with each commit.
+            using (var audit = caller.Audit("user.remove-queued", user))
+            {
+                await auditLog.RecordAsync(audit, cancel);
+            }
+
+            var (count, after) = (0L, default(SpoolId));
+            while (await store.ListQueuedAsync(user, after, RowsPerCommit, cancel) is [.., var last] rows)
+            {
+                await queue.RemoveOfUserAsync(caller, user.Id, rows);
+                (count, after) = (count + rows.Length, last.Id);
+            }
+
+            return new QueueChangeView(count);
+        });
+}

@@ -1,0 +1,51 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Admin.Switches;
+
+/// <summary>A switch with its name in requests and commands, and its title in the console.</summary>
+internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
+{
+    public static readonly NamedSwitch[] All =
+    [
+        new(UserSwitches.Imap, "imap", "IMAP"),
+        new(UserSwitches.Pop3, "pop3", "POP3"),
+        new(UserSwitches.Smtp, "smtp", "SMTP login"),
+        new(UserSwitches.Sieve, "sieve", "ManageSieve"),
+        new(UserSwitches.Dav, "dav", "CalDAV and CardDAV"),
+        new(UserSwitches.Sending, "sending", "Sending mail"),
+        new(UserSwitches.OutsideForwarding, "outside-forwarding", "Forwarding to outside addresses"),
+    ];
+}
+
+internal sealed record SwitchView(
+    string Name,
+    [property: Description("on, off or default")] string Setting,
+    [property: Description("The setting, or else the default")] bool IsOn,
+    [property: Description("For a user, the tenant's setting")] bool IsOnByDefault);
+
+internal sealed record SwitchesView(IReadOnlyList<SwitchView> Items);
+
+/// <summary>Switches that no list names stay as they are.</summary>
+internal sealed record SwitchChange(
+    [property: Description("The switches to turn on: imap, pop3, smtp, sieve, dav, sending or outside-forwarding")]
+    IReadOnlyList<string>? On = null,
+    [property: Description("The switches to turn off")] IReadOnlyList<string>? Off = null,
+    [property: Description("The switches that follow the default again")] IReadOnlyList<string>? Default = null)
+{
+    /// <param name="settingOf">Returns "on", "off" or "default" for a name. Anything else changes nothing.</param>
+    public static SwitchChange From(Func<string, string?> settingOf)
+    {
+        var names = NamedSwitch.All.Select(static one => one.Name).ToLookup(settingOf);
+        return new([.. names["on"]], [.. names["off"]], [.. names["default"]]);
+    }
+
+    public string[] Names() => [.. On ?? [], .. Off ?? [], .. Default ?? []];
+}
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(SwitchesView))]
+[JsonSerializable(typeof(SwitchChange))]
+internal sealed partial class SwitchJson : JsonSerializerContext;

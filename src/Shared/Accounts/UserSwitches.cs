@@ -1,0 +1,51 @@
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Shared.Accounts;
+
+/// <summary>The services that an administrator can turn off for a user. The numbers are stored.</summary>
+[Flags]
+internal enum UserSwitches
+{
+    None = 0,
+    Imap = 1,
+    Pop3 = 2,
+
+    /// <summary>Logging in to an SMTP listener.</summary>
+    Smtp = 4,
+    Sieve = 8,
+    Dav = 16,
+
+    /// <summary>Submitted mail, invitations, automatic replies and notifications, to any recipient.</summary>
+    Sending = 32,
+
+    /// <summary>The user's forwarding, redirects and notifications to addresses outside the tenant.</summary>
+    OutsideForwarding = 64,
+    All = 127,
+}
+
+internal static class ProtocolSwitch
+{
+    /// <summary>The reason in the log and the trace. The client gets the same reply as for a wrong password.</summary>
+    public const string IsOff = "this protocol is turned off for the user";
+
+    /// <summary>Returns the refusal that replaces the answer if the user may not use the protocol, or null.</summary>
+    public static SaslAnswer? Refuse(SaslAnswer answer, UserSwitches protocol) => answer switch
+    {
+        SaslAnswer.PasswordAccepted { Identity: var user } when user.SwitchedOff.HasFlag(protocol) =>
+            new SaslAnswer.PasswordRefused(),
+        SaslAnswer.Keys { Identity: { } user } keys when user.SwitchedOff.HasFlag(protocol) =>
+            keys with { Identity = null },
+        SaslAnswer.Account { Identity: { } user } when user.SwitchedOff.HasFlag(protocol) =>
+            new SaslAnswer.Account(Identity: null),
+        _ => null,
+    };
+
+    public static UserSwitches Of(string protocol) => protocol switch
+    {
+        "imap" => UserSwitches.Imap,
+        "pop3" => UserSwitches.Pop3,
+        "smtp" => UserSwitches.Smtp,
+        "sieve" => UserSwitches.Sieve,
+        _ => throw new ArgumentOutOfRangeException(nameof(protocol), protocol, "The protocol has no switch."),
+    };
+}

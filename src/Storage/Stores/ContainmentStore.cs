@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sending;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Contains and releases stolen accounts, and finds their queued mail.</summary>
+internal sealed class ContainmentStore(ISqlEngine engine)
+{
+    private const long ByTenant = 1;
+    private const long ByHost = 2;
+
+    private const string Contain =
+        "UPDATE account SET contained = CASE WHEN contained > $3 THEN contained ELSE $3 END, salt = $4, "
+        + "iterations = $5, stored_key = $6, server_key = $7, foreign_hash = NULL, app_passwords = NULL, "
+        + "must_change_password = 0, credential_version = credential_version + 1 WHERE id = $1 AND tenant = $2";
+
+    private const string Queued = SpoolSql.Rows
+        + "WHERE NOT local AND id > $1 AND (origin LIKE $2 OR route LIKE $2 "
+        + "OR (origin IS NULL AND forwarded_by IS NULL AND authenticated_user = $3 AND tenant = $4)) "
+        + "ORDER BY id LIMIT $5";
+
+    /// <param name="keys">
+    /// Those of a password that nobody knows. An account without a password could get the stolen one from a restore.
+    /// </param>
+    public Task<DirectoryChange> ContainAsync(
+        AccountRecord user, ScramKeys keys, bool byHost, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(user.DomainName),
+            async session =>
+            {
+                _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
+                    .ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    Contain, user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant, keys.Salt.ToArray(),
+                    keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <returns>NotFound also if a tenant tries to release an account that the host has contained.</returns>
+    public Task<DirectoryChange> ReleaseAsync(AccountRecord user, bool byHost, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(user.DomainName),
+            session => session.ChangeRowAsync(
+                "UPDATE account SET contained = 0 WHERE id = $1 AND tenant = $2 AND contained <= $3", user.Id.Value,
+                user.Tenant.Value, byHost ? ByHost : ByTenant),
+            cancellationToken);
+
+    /// <summary>Lists outbound mail that the user has sent or forwarded, in the order of the ids.</summary>
+    public async Task<ImmutableArray<SpoolRow>> ListQueuedAsync(
+        AccountRecord user, SpoolId after, int limit, CancellationToken cancellationToken)
+    {
+        List<SpoolRow> found = [];
+        while (true)
+        {
+            var rows = await engine.ReadAsync(
+                session => session.ListAsync(
+                    Queued, SpoolColumns.Read, after.Value, OriginText.PatternOf(user.Tenant, user.Id), user.Address,
+                    user.Tenant.Value, limit),
+                cancellationToken).ConfigureAwait(false);
+            found.AddRange(rows.Where(row => BelongsTo(row, user)));
+            if (rows.Length < limit || found.Count >= limit)
+            {
+                return [.. found.Take(limit)];
+            }
+
+            after = rows[^1].Id;
+        }
+    }
+
+    /// <summary>
+    /// Leaves out DSNs for other people, the copies that another tenant forwards (invariant I9), and those that the
+    /// script of the tenant or the host makes (invariant I14).
+    /// </summary>
+    private static bool BelongsTo(SpoolRow row, AccountRecord user) =>
+        row.Remote is { IsQuarantined: false } remote
+        && (remote.Clearance is not { Route: var route } || route.User == user.Id
+            || (row.Envelope.Origin?.Kind != OriginKind.Report
+                && (!route.IsForward || (route.Kind == RouteKind.Forward && route.Tenant == user.Tenant))));
+}
