@@ -5,8 +5,11 @@ namespace MailCluster.Admin.Exports;
 /// <summary>Says from the declarations what an export contains, and what it leaves out.</summary>
 internal static class ExportContents
 {
-    public static string[] Included(bool isTenant) => Names(
-        isTenant, static table => table.Transfer is not (Transfer.LeftOut or Transfer.None) && !HasSecrets(table));
+    public static string[] Included(bool isTenant) =>
+    [
+        .. Names(isTenant, static table => table.Transfer is not (Transfer.LeftOut or Transfer.None))
+            .Except(Secrets(isTenant)),
+    ];
 
     public static string[] Secrets(bool isTenant) => Names(isTenant, HasSecrets);
 

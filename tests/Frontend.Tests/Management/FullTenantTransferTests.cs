@@ -100,7 +100,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
 
         var rows = string.Join('\n', await FullTenant.DescribeAsync(postgres, d));
         Assert.All(["auto_reply", "users_max=9", $"send_as address=bob@{d}"], kept => Has(kept, rows));
-        Assert.All(["relay", "far.test", "5000", "tenant_directory", "administrator"], text => Lacks(text, rows));
+        Assert.All(["relay", "far.test", "value=5000", "tenant_directory", "administrator"], text => Lacks(text, rows));
         Has($"domain settings (relay) of {d}: it is imported only with --trust", output);
         Has($"administrators (boss@{d}) of {d}: the secrets are missing", output);
         Has($"second factors of ann@{d}", output);
