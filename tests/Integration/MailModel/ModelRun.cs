@@ -201,7 +201,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
     private async Task<List<QueueEntry>> WaitForQueueAsync()
     {
         long start = Stopwatch.GetTimestamp();
-        using PeriodicTimer polls = new(TimeSpan.FromMilliseconds(30));
+        using PeriodicTimer polls = new(TimeSpan.FromMilliseconds(80));
         while (true)
         {
             await polls.WaitForNextTickAsync(Cancelled);
@@ -212,9 +212,12 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
                 return ours;
             }
 
-            Assert.True(
-                Stopwatch.GetElapsedTime(start) < QueueTimeout,
-                $"Seed {host.Seed}: the queue does not empty:\n{string.Join('\n', ours)}\n{host}\n{node.Log}");
+            if (Stopwatch.GetElapsedTime(start) >= QueueTimeout)
+            {
+                Assert.Fail(
+                    $"Seed {host.Seed}: the queue does not empty:\n{string.Join('\n', ours)}\n{host}\n{node.Log}");
+            }
+
             polls.Period = TimeSpan.FromSeconds(Math.Min(polls.Period.TotalSeconds * 2, 1));
         }
     }
