@@ -56,7 +56,7 @@ internal sealed class Pop3Login
             _exchange?.Answer(answer) ?? PasswordCheck.Conclude((SaslStep.CheckPassword)question, answer),
             effects);
 
-    public void Opened(Pop3Session session, Pop3Answer answer, List<Pop3Effect> effects)
+    public static void Opened(Pop3Session session, Pop3Answer answer, List<Pop3Effect> effects)
     {
         var identity = session.ProvenIdentity!;
         switch (answer)

@@ -152,7 +152,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
                 Login.Answer(this, asked.Question, new SaslAnswer.Unavailable(), effects);
                 break;
             case (Pop3Effect.OpenMaildrop, _):
-                Login.Opened(this, answer, effects);
+                Pop3Login.Opened(this, answer, effects);
                 break;
             case (Pop3Effect.SendMessage, Pop3Answer.MessageSent sent):
                 Retr.Sent(sent.Verdict, effects);

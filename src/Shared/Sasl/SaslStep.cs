@@ -93,7 +93,7 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     public bool Equals(SaslIdentity? other) => other is not null
         && (Account, Tenant, Address, AppPassword) == (other.Account, other.Tenant, other.Address, other.AppPassword);
 
-    public override int GetHashCode() => HashCode.Combine(Account, Tenant, Address, AppPassword);
+    public override int GetHashCode() => Account.GetHashCode();
 }
 
 public enum SaslFailure

@@ -37,9 +37,10 @@ internal static class UserReferences
             return;
         }
 
-        var users = await (scan.Change.LocalParts is { } names
-            ? scan.TextsAsync(Users + " AND folded = ANY ($2)", scan.Domain, names.Keys.ToArray())
-            : scan.TextsAsync(Users, scan.Domain)).ConfigureAwait(false);
+        var users = scan.Change.LocalParts is { } names
+            ? await scan.TextsAsync(Users + " AND folded = ANY ($2)", scan.Domain, names.Keys.ToArray())
+                .ConfigureAwait(false)
+            : await scan.TextsAsync(Users, scan.Domain).ConfigureAwait(false);
         var effect = scan.Change.IsRename
             ? "The meetings keep the old address, so their updates and replies need an alias for it."
             : "The meetings are not cancelled, and stay in the calendars of the other attendees.";

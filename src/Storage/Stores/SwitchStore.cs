@@ -33,12 +33,13 @@ internal sealed class SwitchStore(ISqlEngine engine)
                 }
 
                 var (on, off, _) = change(old);
-                return await (user is null
-                    ? session.ChangeRowAsync(
+                return user is null
+                    ? await session.ChangeRowAsync(
                         "UPDATE tenant SET switches_off = $2 WHERE id = $1", tenant.Value, (long)off)
-                    : session.ChangeRowAsync(
+                        .ConfigureAwait(false)
+                    : await session.ChangeRowAsync(
                         "UPDATE account SET switches_off = $2, switches_on = $3 WHERE id = $1", user.Id.Value,
-                        (long)off, (long)on)).ConfigureAwait(false);
+                        (long)off, (long)on).ConfigureAwait(false);
             },
             cancellationToken);
 

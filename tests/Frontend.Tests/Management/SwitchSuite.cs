@@ -174,9 +174,10 @@ public abstract class SwitchSuite(ManagedNode node)
         var account = await node.Service<AccountDirectory>().FindLoginAsync($"{user}@{d}", Cancelled);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
         deadline.CancelAfter(TimeSpan.FromMinutes(1));
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while ((await node.SqlAsync("SELECT 'x' FROM message WHERE mailbox = $1", account!.Id.Value)).Length != count)
         {
-            await Task.Delay(20, deadline.Token);
+            await polls.WaitForNextTickAsync(deadline.Token);
         }
     }
 
