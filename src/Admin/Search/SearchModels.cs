@@ -18,7 +18,8 @@ internal sealed record FoundUserView(
     [property: Description("The user's full name")] string? Name,
     [property: Description("By any protocol, exact to an hour; null if none is recorded")] DateTimeOffset? LastLogin,
     bool HasSecondFactor, bool CanLogIn,
-    [property: Description("The expiry of an unused invitation link")] DateTimeOffset? InvitationExpires);
+    [property: Description("The expiry of an unused invitation link")] DateTimeOffset? InvitationExpires,
+    [property: Description("The account was stolen, and is locked until it is released")] bool Contained);
 
 /// <summary>Sorts and filters a list of users.</summary>
 internal readonly record struct UserListRequest(

@@ -32,7 +32,8 @@ internal sealed class UserListOptions
         [
             .. users.Select(static user => new[]
             {
-                user.Address, user.Name ?? "-", user.Suspended ? "suspended" : user.CanLogIn ? "active" : "no password",
+                user.Address, user.Name ?? "-",
+                user.Suspended ? "suspended" : user.Contained ? "contained" : user.CanLogIn ? "active" : "no password",
                 user.LastLogin is { } time ? TimeText.Write(time) : "-", StorageText.Size(user.Octets),
                 user.HasSecondFactor ? "yes" : "no",
             }),

@@ -107,6 +107,7 @@ public abstract class SwitchSuite(ManagedNode node)
         await ReceiveAsync(d);
 
         var shown = await node.OkAsync($"user contain ann@{d}");
+        Assert.Matches($"ann@{d}.*contained", await node.OkAsync($"user list {d} --long"));
 
         Assert.All(
             [$"  thief@far.{d}", "main (active)", $"to <victim@far.{d}>", $"to <thief@far.{d}>"],
