@@ -14,10 +14,6 @@ internal sealed class PasswordRuleOperations(PasswordRuleStore store)
     public async Task<Outcome<PasswordRule>> FindAsync(Caller caller, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadMailbox) is { } denied ? denied : await store.ReadAsync(cancellationToken);
 
-    /// <summary>Needs no caller, because an invited person sees the length before logging in.</summary>
-    public async Task<int> MinLengthAsync(CancellationToken cancellationToken) =>
-        (await store.ReadAsync(cancellationToken)).MinLength;
-
     /// <param name="minLength">Null removes the host's rule.</param>
     public async Task<Refusal?> SetAsync(Caller caller, int? minLength, CancellationToken cancellationToken)
     {
