@@ -382,6 +382,7 @@ public sealed class SmtpTranscriptPeer : ITranscriptPeer
     {
         { Domain: null } => new RecipientVerdict.Local([new MailboxId(1)]),
         { Domain: "others.test" } => new RecipientVerdict.ForeignSender(),
+        { Domain: "off.test" } => new RecipientVerdict.SendingOff(),
         { Domain: not ("example.test" or "[192.0.2.9]") } => new RecipientVerdict.NotLocal(),
         { LocalPart: "disabled" } => new RecipientVerdict.Disabled(),
         { LocalPart: "moved" } => new RecipientVerdict.Local([])
