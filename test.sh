@@ -116,11 +116,12 @@ wait "$installing"
 # that the others leave idle.
 read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests Simulation | tr + ' ')"
 read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
-read -ra foreground <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
-  Frontend.Tests Deployment | tr + ' ') $(selected quick operations) $(selected "${feature_groups[@]}") \
+read -ra units <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
+  Deployment | tr + ' ')"
+read -ra foreground <<<"$(selected Frontend.Tests) $(selected quick operations) $(selected "${feature_groups[@]}") \
   $(selected "${cluster_groups[@]}") $(selected load kubernetes fuzz | tr + ' ')"
 read -ra release <<<"$(selected "${release_groups[@]}")"
-runs=("${background[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
+runs=("${background[@]}" "${units[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
@@ -157,7 +158,15 @@ wait_for() {
 programs_job=$!
 { lower_priority; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
-run "${foreground[@]}"
+if [ "${MAILCLUSTER_TIER:-}" = quick ]; then
+  # The quick tier has too little background work to fill the time in which these suites wait.
+  run "${units[@]}" >TestResults/units.log 2>&1 &
+  units_job=$!
+  run "${foreground[@]}"
+  wait_for "$units_job" units
+else
+  run "${units[@]}" "${foreground[@]}"
+fi
 wait_for "$programs_job" programs
 run "${release[@]}"
 wait_for "$untimed_job" untimed
