@@ -7,8 +7,8 @@ namespace MailCluster.Integration;
 [Trait("Group", "quick")]
 public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<SendingNode>
 {
-    private const string Outsider = "stranger@outside.test";
-    private const string Letter = "From: stranger@outside.test\r\nSubject: for the alias\r\n\r\nbody\r\n";
+    private const string Outsider = "someone@outside.test";
+    private const string Letter = "From: someone@outside.test\r\nSubject: for the alias\r\n\r\nbody\r\n";
 
     private OtherHosts Hosts => fixture.Hosts;
 

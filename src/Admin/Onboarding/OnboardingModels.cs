@@ -20,7 +20,7 @@ internal sealed record AccessRequest(
         "invitation (a link), temporary (a generated password that must be changed) or password (one that may stay)";
 }
 
-/// <summary>What a person needs for the first login. It is shown only once.</summary>
+/// <summary>The password or link for a first login. It is shown only once.</summary>
 internal sealed record AccessView(
     string Address, string? Name, string? Password = null, string? Link = null, DateTimeOffset? Expires = null);
 

@@ -26,7 +26,7 @@ internal enum Transfer
     None,
 }
 
-/// <summary>Who may import a value. Anybody who had the export may have edited it.</summary>
+/// <summary>The authority needed to import a value. Anybody who had the export may have edited it.</summary>
 internal enum Authority
 {
     /// <summary>The tenant could also set any such value through the API.</summary>

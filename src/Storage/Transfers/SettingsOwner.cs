@@ -13,6 +13,6 @@ internal sealed record SettingsOwner(OwnerKind Kind, long Id, string Name)
     public object ValueIn(DeclaredTable table) => !table.IsByName ? Id : Id == Absent ? "" : DomainName.ToAscii(Name);
 }
 
-/// <summary>What happened to a setting in an import or a restore.</summary>
+/// <summary>The result of importing or restoring one setting.</summary>
 /// <param name="Problem">Why it was not applied, or null if it was.</param>
 internal sealed record SettingNote(string Owner, string Setting, string? Problem);

@@ -27,7 +27,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\nBEGIN:VEVENT\r\nUID:lunch\r\nDTSTAMP:20240101T000000Z\r\n"
         + "DTSTART:20240305T120000Z\r\nSUMMARY:Lunch\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
 
-    /// <summary>What is compared of the tables that travel as files. It has no ids.</summary>
+    /// <summary>Selects the values to compare, without ids, from the tables that are exported as files.</summary>
     private static readonly Dictionary<string, string> s_contents = new()
     {
         ["tenant"] = "name",
