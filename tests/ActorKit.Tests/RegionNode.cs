@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using System.Net;
-using System.Net.Sockets;
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
@@ -26,7 +25,7 @@ internal sealed class RegionNode : IShardResidents, IFenceTaker, IAsyncDisposabl
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly IMeterFactory _meters;
     private readonly ActorSystem _local = PoolActors.Start();
-    private readonly IPEndPoint _endpoint = FreeEndpoint();
+    private readonly IPEndPoint _endpoint = FreePort.OnLoopback();
     private readonly string _name;
     private readonly ShardActors _entities;
 
@@ -107,12 +106,5 @@ internal sealed class RegionNode : IShardResidents, IFenceTaker, IAsyncDisposabl
         await Links.DisposeAsync();
         await _local.Terminate();
         await _services.DisposeAsync();
-    }
-
-    private static IPEndPoint FreeEndpoint()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return (IPEndPoint)listener.LocalEndpoint;
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using Npgsql;
 using Xunit;
 
@@ -61,7 +62,7 @@ public sealed class ClusterOperationTests
 
         void Configure(NodeSettings settings)
         {
-            int port = FreePort.On("0.0.0.0");
+            int port = FreePort.Reserve();
             settings.Root["Cluster"]!["Endpoint"] = $"[::]:{port}";
             settings.Root["Node"]!["AdvertisedAddress"] = $"{advertised}:{port}";
             UseMutualTls(settings, files);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration;
@@ -225,7 +226,7 @@ public sealed class OutboundSettingsTests(OutboundSettingsHosts fixture) : IClas
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         Hosts.Connect(settings);
-        int port = FreePort.On("0.0.0.0");
+        int port = FreePort.Reserve();
         settings.Gateway["Endpoint"] = $"0.0.0.0:{port}";
         settings.Root["Outbound"]!["Port"] = port;
         Hosts.Dns.Add("mx.wildcard.test", "127.0.0.1");

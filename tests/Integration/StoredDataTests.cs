@@ -42,7 +42,7 @@ public sealed class StoredDataTests
             "psql", "-q", "-v", "ON_ERROR_STOP=1", "-f", dump,
             $"postgresql://{to.Username}:{to.Password}@127.0.0.1:{to.Port}/{to.Database}");
         NodeSettings settings = new(workplace) { SeedUsers = 0 };
-        string link = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.On("127.0.0.1")}");
+        string link = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.Reserve()}");
         settings.Root["Store"] = new JsonObject { ["Kind"] = "PostgreSql", ["ConnectionString"] = connection };
         settings.Root["Cluster"] = new JsonObject { ["Endpoint"] = link };
         AssertWhole(settings, version, "postgres");

@@ -19,7 +19,7 @@ public sealed class PostgresPooler : IDisposable
     public PostgresPooler(string database, string mode, int poolSize = 100)
     {
         var target = new NpgsqlConnectionStringBuilder(database);
-        var port = PostgresServer.FreePort();
+        var port = FreePort.Reserve();
         ConnectionString = new NpgsqlConnectionStringBuilder(database) { Port = port }.ConnectionString;
         var users = Path.Combine(_directory.FullName, "users");
         File.WriteAllText(users, $"\"{target.Username}\" \"{target.Password}\"\n");

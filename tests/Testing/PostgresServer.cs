@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using Npgsql;
 
@@ -154,7 +153,7 @@ public sealed class PostgresServer : IDisposable
         {
             for (var attempt = 1; ; attempt++)
             {
-                Port = Port == 0 || attempt > 1 ? FreePort() : Port;
+                Port = Port == 0 || attempt > 1 ? FreePort.Reserve() : Port;
                 Launch();
                 if (Answers())
                 {
@@ -260,13 +259,6 @@ public sealed class PostgresServer : IDisposable
                 .OrderByDescending(programs => programs, StringComparer.Ordinal)
                 .FirstOrDefault()
             : null;
-
-    internal static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     /// <summary>PostgreSQL refuses to run as root.</summary>
     private static (string Program, string[] Arguments) AsServer(string program, params string[] arguments) =>

@@ -1,9 +1,8 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using MailCluster.Deployment.Documents;
 using MailCluster.Deployment.Helm;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
@@ -73,7 +72,7 @@ public sealed class ControlPlane : IDisposable
 
     private async Task StartAsync()
     {
-        var (etcd, peer, api) = FreePorts();
+        var (etcd, peer, api) = (FreePort.Reserve(), FreePort.Reserve(), FreePort.Reserve());
         WriteCredentials(api);
         Start("etcd", $"--data-dir={PathOf("etcd")}", $"--listen-client-urls=http://127.0.0.1:{etcd}",
             $"--advertise-client-urls=http://127.0.0.1:{etcd}", $"--listen-peer-urls=http://127.0.0.1:{peer}",
@@ -126,17 +125,4 @@ public sealed class ControlPlane : IDisposable
     }
 
     private string PathOf(string name) => Path.Combine(_directory.FullName, name);
-
-    private static (int, int, int) FreePorts()
-    {
-        using TcpListener first = new(IPAddress.Loopback, 0), second = new(IPAddress.Loopback, 0),
-            third = new(IPAddress.Loopback, 0);
-        return (PortOf(first), PortOf(second), PortOf(third));
-
-        static int PortOf(TcpListener listener)
-        {
-            listener.Start();
-            return ((IPEndPoint)listener.LocalEndpoint).Port;
-        }
-    }
 }

@@ -23,6 +23,9 @@ internal sealed class HeardFrames
 
     public int Count(string what) => _events.Count(heard => heard == what);
 
+    public bool WasUp(NodePeer peer) =>
+        _events.Any(heard => heard.StartsWith($"up {Name(peer)} ", StringComparison.Ordinal));
+
     private static string Name(NodePeer peer) =>
         FormattableString.Invariant($"{peer.Id.Value}.{peer.Incarnation.Value}");
 }

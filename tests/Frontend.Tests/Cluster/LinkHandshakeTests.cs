@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
+using MailCluster.Testing;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -86,7 +87,7 @@ public sealed class LinkHandshakeTests
     {
         // Node one can reach node two, but node two cannot connect back.
         await using var one = await LinkHost.StartAsync(
-            1, options: Eager, address: FormattableString.Invariant($"127.0.0.1:{LinkHost.FreePort()}"));
+            1, options: Eager, address: FormattableString.Invariant($"127.0.0.1:{FreePort.Reserve()}"));
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         one.Links.Expect([two.Row]);
         two.Links.Expect([one.Row]);

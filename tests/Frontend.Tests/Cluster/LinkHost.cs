@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using MailCluster.Actors;
@@ -100,20 +99,12 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
         string cluster = ClusterName, int? port = null, string? address = null, string settings = "")
     {
         var host = new LinkHost(
-            id, incarnation, options ?? new(), oldest, newest, cluster, port ?? FreePort(), address)
+            id, incarnation, options ?? new(), oldest, newest, cluster, port ?? FreePort.Reserve(), address)
         {
             _settings = ConfigurationFactory.ParseString(settings),
         };
         await host.JoinAsync(incarnation);
         return host;
-    }
-
-    /// <summary>Finds a free port, for tests that need the number before the port is opened.</summary>
-    public static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     /// <summary>Restarts in a new actor system, as a node does after it was declared dead.</summary>
@@ -153,7 +144,8 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
         {
             foreach (var other in hosts.Where(other => other != host))
             {
-                await UntilAsync(() => host.Links.IsUp(other.Peer));
+                // A link is reported as up before its event is raised.
+                await UntilAsync(() => host.Links.IsUp(other.Peer) && host.Heard.WasUp(other.Peer));
             }
         }
     }

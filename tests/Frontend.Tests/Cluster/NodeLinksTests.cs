@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
+using MailCluster.Testing;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -45,7 +46,7 @@ public sealed class NodeLinksTests
     [Fact]
     public async Task A_cut_link_is_down_once_on_each_side_and_comes_back_by_itself()
     {
-        var port = LinkHost.FreePort();
+        var port = FreePort.Reserve();
         await using var cable = new Cable(port);
         await using var one = await LinkHost.StartAsync(1, options: Eager, port: port, address: cable.Address);
         await using var two = await LinkHost.StartAsync(2, options: Eager);
@@ -79,7 +80,7 @@ public sealed class NodeLinksTests
     [Fact]
     public async Task An_unresponsive_peer_is_dropped_and_relinked_when_it_responds()
     {
-        var port = LinkHost.FreePort();
+        var port = FreePort.Reserve();
         await using var cable = new Cable(port);
         await using var one = await LinkHost.StartAsync(1, settings: Impatient, port: port, address: cable.Address);
         await using var two = await LinkHost.StartAsync(2, settings: Impatient);
@@ -108,7 +109,8 @@ public sealed class NodeLinksTests
         await two.JoinAsync(6);
         one.Links.Expect([renewed]);
 
-        await LinkHost.UntilAsync(() => one.Links.IsUp(renewed.Peer) && two.Heard.Count("up 1.1 v3") == 2);
+        await LinkHost.UntilAsync(() => one.Heard.WasUp(renewed.Peer) && two.Heard.Count("up 1.1 v3") == 2);
+        Assert.True(one.Links.IsUp(renewed.Peer));
         Assert.Equal("up 2.5 v3", one.Heard.Events[0]);
         Assert.Equal(["down 2.5", "up 2.6 v3"], one.Heard.Events.TakeLast(2));
         Assert.Equal(["up 1.1 v3", "down 1.1", "up 1.1 v3"], two.Heard.Events);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Tests.Cli;
@@ -88,9 +87,7 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
         };
         if (isCluster)
         {
-            using var free = new TcpListener(IPAddress.Loopback, 0);
-            free.Start();
-            node.Settings["Cluster:Endpoint"] = free.LocalEndpoint.ToString()!;
+            node.Settings["Cluster:Endpoint"] = FreePort.OnLoopback().ToString();
             node.Settings["Cluster:LeaseDuration"] = "00:00:10";
             (node.Settings["Store:Kind"], node.Settings["Store:ConnectionString"]) = ("PostgreSql", Databases.Store);
             node.Settings["Restore:Databases:0:Name"] = BackupName;

@@ -428,11 +428,7 @@ public sealed class DoctorTests : IAsyncLifetime
         return listener;
     }
 
-    private string FreeEndpoint()
-    {
-        using var listener = Listen();
-        return $"{listener.LocalEndpoint}";
-    }
+    private string FreeEndpoint() => $"{_local}:{FreePort.Reserve()}";
 
     private async Task<string[]> AddDomainsAsync(int count)
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Directories;
@@ -32,7 +33,7 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
             gidNumber: 7
             memberUid: bob
             """);
-        node.Dns.AddService("_ldap._tcp.first.test", 0, 0, FreePort.On("127.0.0.1"), "ldap.first.test");
+        node.Dns.AddService("_ldap._tcp.first.test", 0, 0, FreePort.Reserve(), "ldap.first.test");
         node.Dns.AddService("_ldap._tcp.first.test", 1, 0, slapd.Port, "ldap.first.test");
         node.Dns.Add("ldap.first.test", "127.0.0.1");
         node.Call(HttpMethod.Post, "domains", new { name = "first.test", tenant = "first" });

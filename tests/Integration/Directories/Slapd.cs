@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Directories;
@@ -57,9 +58,9 @@ internal sealed class Slapd : IDisposable
         Start();
     }
 
-    public int Port { get; } = FreePort.On("127.0.0.1");
+    public int Port { get; } = FreePort.Reserve();
 
-    public int TlsPort { get; } = FreePort.On("127.0.0.1");
+    public int TlsPort { get; } = FreePort.Reserve();
 
     public string Url => $"ldaps://127.0.0.1:{TlsPort}";
 

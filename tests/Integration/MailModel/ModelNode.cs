@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Org.BouncyCastle.Crypto.Parameters;
 using Org.BouncyCastle.Security;
@@ -40,7 +41,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
         _dns.AddText("fail.test", "v=spf1 -all");
         _dns.AddText("softfail.test", "v=spf1 ~all");
         _dns.AddText("client.test", "v=spf1 ip4:127.0.0.1 -all");
-        RelayHost = $"127.0.0.1:{FreePort.On("127.0.0.1")}";
+        RelayHost = $"127.0.0.1:{FreePort.Reserve()}";
         _receiver = new(IPEndPoint.Parse(RelayHost), command => ValueTask.FromResult(
             command.StartsWith("RCPT TO:<gone@", StringComparison.Ordinal) ? "550 5.1.1 User unknown" : null));
         _node = Node.Start(Settings());

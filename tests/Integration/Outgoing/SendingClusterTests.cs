@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Outgoing;
@@ -29,7 +30,7 @@ public sealed class SendingClusterTests : IDisposable
             settings.Root["Outbound"]!["SourceNetworks"] = new JsonArray($"127.0.{++node}.0/24");
 
             // Doctor finds the node by its configured port.
-            settings.Root["Http"]!["Endpoint"] = $"127.0.0.{node}:{FreePort.On($"127.0.0.{node}")}";
+            settings.Root["Http"]!["Endpoint"] = $"127.0.0.{node}:{FreePort.Reserve()}";
         });
         _one = ApiOf(1);
         _one.AddDomain("acme.test");

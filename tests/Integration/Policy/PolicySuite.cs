@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Xunit;
 using static MailCluster.Integration.Policy.PolicySite;
@@ -343,7 +344,7 @@ public abstract class PolicySuite(PolicySite site)
         site.AddTenant("inside");
         string token = site.Api("POST", "tokens", new { name = "own", tenant = "inside" })
             .GetProperty("token").GetString()!;
-        int port = FreePort.On("127.0.0.1");
+        int port = FreePort.Reserve();
         using Receiver inside = new(new IPEndPoint(IPAddress.Loopback, port));
         site.Dns.Add("now.inside.test", "127.0.0.1");
 

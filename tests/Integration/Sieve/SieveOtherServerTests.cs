@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Integration.Support;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Sieve;
@@ -54,7 +55,7 @@ public sealed class SieveOtherServerTests
         Tool.Require("/usr/lib/dovecot/managesieve");
         using Workplace old = new();
         using Workplace workplace = new();
-        string port = FreePort.On("127.0.0.1").ToString(CultureInfo.InvariantCulture);
+        string port = FreePort.Reserve().ToString(CultureInfo.InvariantCulture);
         using Dovecot dovecot = new(old, hasImap: true, settings: $$"""
             protocols = pop3 imap sieve
             plugin {

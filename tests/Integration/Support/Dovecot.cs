@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Support;
@@ -35,8 +36,8 @@ internal sealed partial class Dovecot : IDisposable
         // Dovecot reads mail as a user that is not root.
         Tool.Run("chmod", "755", workplace.Folder);
         Tool.Run("chown", "65534:65534", workplace.File("mail"));
-        Pop3 = FreePort();
-        Imap = FreePort();
+        Pop3 = FreePort.OnLoopback();
+        Imap = FreePort.OnLoopback();
         if (hasImap)
         {
             Tool.Require("/usr/lib/dovecot/imap");
@@ -151,13 +152,6 @@ internal sealed partial class Dovecot : IDisposable
             DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
         workplace.Write("cert.pem", certificate.ExportCertificatePem());
         workplace.Write("key.pem", key.ExportPkcs8PrivateKeyPem());
-    }
-
-    private static IPEndPoint FreePort()
-    {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        return (IPEndPoint)listener.LocalEndpoint;
     }
 
     private bool CanConnect()

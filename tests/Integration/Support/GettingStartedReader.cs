@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
+using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using MimeKit;
 using MimeKit.Cryptography;
@@ -56,7 +57,7 @@ internal sealed partial class GettingStartedReader : IDisposable
         }
 
         shell.Environment["submissions"] = $"{_address}:{465 + portOffset}";
-        shell.Environment["MailCluster__Http__Endpoint"] = $"{_address}:{FreePort.On(_address)}";
+        shell.Environment["MailCluster__Http__Endpoint"] = $"{_address}:{FreePort.Reserve()}";
         shell.Environment["MailCluster__Outbound__Resolvers__0"] = _internet.Dns.EndPoint.ToString();
         shell.Environment["MailCluster__Outbound__AllowedNetworks__0"] = "127.0.0.0/8";
         shell.Environment["MailCluster__Outbound__Port"] = $"{_internet.Port}";

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Support;
@@ -96,7 +97,7 @@ internal sealed class Kdc : IDisposable
     {
         for (int start = 1; ; start++)
         {
-            int port = FreePort();
+            int port = FreePort.Reserve();
             Configure(port);
             if (start == 1)
             {
@@ -165,13 +166,6 @@ internal sealed class Kdc : IDisposable
 
     private static string Find(string program) =>
         File.Exists($"/usr/sbin/{program}") ? $"/usr/sbin/{program}" : program;
-
-    private static int FreePort()
-    {
-        using TcpListener listener = new(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 
     private static bool Answers(int port)
     {

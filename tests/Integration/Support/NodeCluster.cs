@@ -209,7 +209,7 @@ internal sealed class NodeCluster : IDisposable
     {
         string address = Network.AddressOf(node);
         // On loopback, other programs may hold the port. In a private namespace it is always free.
-        int port = Network.CanCut ? 7000 : FreePort.On(address);
+        int port = Network.CanCut ? 7000 : FreePort.Reserve();
         NodeSettings settings = new(place)
         {
             SeedUsers = node == 1 ? Users : 0,

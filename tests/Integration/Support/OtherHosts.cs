@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
+using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 
 namespace MailCluster.Integration.Support;
@@ -19,7 +20,7 @@ internal sealed class OtherHosts : IDisposable
     {
         _net = string.Create(
             CultureInfo.InvariantCulture, $"127.{Random.Shared.Next(1, 255)}.{Random.Shared.Next(0, 256)}.");
-        Port = FreePort.On(_net + "1");
+        Port = FreePort.Reserve();
     }
 
     public LoopbackDns Dns { get; } = new();

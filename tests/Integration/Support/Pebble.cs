@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Support;
@@ -24,10 +25,10 @@ internal sealed class Pebble : IDisposable
     private readonly Workplace _workplace = new();
     private readonly List<Process> _processes = [];
     private readonly string _macKey = System.Buffers.Text.Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
-    private readonly int _port = FreePort.On(Loopback);
-    private readonly int _management = FreePort.On(Loopback);
-    private readonly int _dns = FreePort.On(Loopback);
-    private readonly int _dnsManagement = FreePort.On(Loopback);
+    private readonly int _port = FreePort.Reserve();
+    private readonly int _management = FreePort.Reserve();
+    private readonly int _dns = FreePort.Reserve();
+    private readonly int _dnsManagement = FreePort.Reserve();
     private readonly X509Certificate2 _own;
     private X509Certificate2? _root;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Actors.Outbound;
 using MailCluster.Shared.Smtp;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Remote.Tests.Smtp;
@@ -77,7 +78,7 @@ public sealed class SinkTests
         {
             for (var attempt = 1; ; attempt++)
             {
-                var port = FreePort();
+                var port = FreePort.Reserve();
                 var user = Environment.IsPrivilegedProcess ? "-u nobody" : "";
                 var process = Process.Start(
                     new ProcessStartInfo(Program, $"{user} {options} 127.0.0.1:{port} 100")
@@ -117,13 +118,6 @@ public sealed class SinkTests
             {
                 return false;
             }
-        }
-
-        private static int FreePort()
-        {
-            using var listener = new TcpListener(IPAddress.Loopback, 0);
-            listener.Start();
-            return ((IPEndPoint)listener.LocalEndpoint).Port;
         }
     }
 }
