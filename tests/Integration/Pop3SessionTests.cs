@@ -112,7 +112,9 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
         output.WriteLine($"{growth} KiB more for {Readers} clients that read nothing, {before} KiB before");
         Assert.True(growth < Readers * KiBPerConnection, $"{growth} KiB");
         Until.True(
-            () => Ended(node, "write_timeout") == stuck.Count, "the timer ends those who read nothing");
+            () => Ended(node, "write_timeout") == stuck.Count, "the timer ends those who read nothing",
+            state: () => $"Of {stuck.Count} clients, {Ended(node, "write_timeout")} were ended as slow readers "
+                + $"and {Ended(node, "inactivity")} as idle.");
         stuck.ForEach(dialogue => dialogue.Dispose());
         node.Deliver(1, "Subject: after\r\n\r\n\r\n");
         using Dialogue good = LogIn(node);

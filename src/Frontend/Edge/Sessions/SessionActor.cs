@@ -280,6 +280,8 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         }
         else if (_connection.Output.UnflushedBytes >= IOutgoing.UnflushedMax)
         {
+            // A download that makes progress is not idle, even if no write has had to wait for the client yet.
+            _connection.Sent();
             Flush();
         }
         else
