@@ -184,8 +184,8 @@ internal sealed class TraceOperations(
 
     /// <summary>
     /// Hides what belongs to other tenants (invariant I9). The envelope sender alone proves nothing, because anybody
-    /// can forge it. For mail to another tenant, the sender's tenant sees the recipient but not the mailbox. A domain
-    /// counts only for events from the time at which the tenant got it.
+    /// can forge it. For mail to another tenant, the sender's tenant sees the recipient, but neither the mailbox nor
+    /// where it forwards to. A domain counts only for events from the time at which the tenant got it.
     /// </summary>
     private static TraceView? ForTenant(TraceView view, OwnedNames domains)
     {
@@ -194,6 +194,12 @@ internal sealed class TraceOperations(
         {
             return view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient)
                 ? view with { Mailbox = null, Reason = null, User = isOwnUser ? view.User : null } : null;
+        }
+
+        if (view.Mailbox is null && !isOwnRecipient && TraceForwarding.IsForward(view.Reason))
+        {
+            return isOwnUser && view.Event is "waiting" or "sent" or "returned"
+                ? view with { Reason = null, Source = null } : null;
         }
 
         return view.Mailbox is not null || isOwnUser || isOwnRecipient

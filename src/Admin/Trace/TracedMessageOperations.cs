@@ -102,10 +102,11 @@ internal sealed class TracedMessageOperations(
         {
             if (await show(what) is { } step)
             {
-                // For its sender, a copy for another tenant has been sent. That tenant's filters stay hidden.
-                var hasLeft = caller.Tenant is not null && what.Mailbox != default
-                    && step is { Mailbox: null, Reason: null } && what.Kind is TraceKind.Waiting or TraceKind.Delivered;
-                visible.Add(hasLeft ? what with { Kind = TraceKind.Sent, Mailbox = default, Reason = "" } : what);
+                // For its sender, a copy for another tenant has been sent. Its filters and forwards stay hidden.
+                var isHidden = caller.Tenant is not null && step is { Mailbox: null, Reason: null }
+                    && (what.Mailbox != default || TraceForwarding.IsForward(what.Reason));
+                var kind = what.Kind is TraceKind.Waiting or TraceKind.Delivered ? TraceKind.Sent : what.Kind;
+                visible.Add(isHidden ? what with { Kind = kind, Mailbox = default, Reason = "" } : what);
                 steps.Add(step);
                 addresses[what.Mailbox.Value] = step.Mailbox;
             }

@@ -11,6 +11,8 @@ internal static class TraceForwarding
 
     public static string Reason(string target, string reason) => $"{Prefix}{target}{Separator}{reason}";
 
+    public static bool IsForward(string? reason) => reason?.StartsWith(Prefix, StringComparison.Ordinal) == true;
+
     /// <summary>Returns the forwarding target, or an empty string for any other event.</summary>
     public static string TargetOf(in TraceEvent what) =>
         what.Reason.StartsWith(Prefix, StringComparison.Ordinal)

@@ -114,6 +114,31 @@ public sealed class ConsoleTraceTests(ConsoleSite site) : IClassFixture<ConsoleS
     }
 
     [Fact]
+    public async Task The_sending_tenant_does_not_learn_where_another_tenant_forwards_its_mail()
+    {
+        (ConsoleTenant sender, ConsoleTenant other) = (await site.AddTenantAsync(), await site.AddTenantAsync());
+        site.Node.Admin("user", "forward", other.User, "private@far.test");
+        using Dialogue smtp = Dialogue.Smtp(site.Node.Endpoint("submissions"), tls: true);
+        byte[] login = Encoding.UTF8.GetBytes($"\0{sender.User}\0{ConsoleTenant.Password}");
+        smtp.Ask($"AUTH PLAIN {Convert.ToBase64String(login)}", "235");
+
+        Send(smtp, sender.User, "Hello", other.User);
+
+        Until.True(
+            () => site.Node.Admin("trace", "--address", other.User, "--csv")
+                .Contains("private@far.test", StringComparison.Ordinal),
+            "the forward is traced");
+        Assert.Contains("private@far.test", (await TraceAsync(other, Who.Admin)).Text, StringComparison.Ordinal);
+        using ConsoleClient admin = await ConsoleClient.OfAsync(sender, Who.Admin);
+        foreach (string path in (string[])["/trace?q={domain}", "/trace/events?q={domain}"])
+        {
+            string page = (await admin.GetAsync(sender.Fill(path))).Text;
+            Assert.Contains(other.User, page, StringComparison.Ordinal);
+            Assert.DoesNotContain("far.test", page, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task An_old_link_to_one_kind_of_event_leads_to_the_list_of_events()
     {
         using ConsoleClient admin = await ConsoleClient.OfAsync(await site.AddTenantAsync(), Who.Admin);
