@@ -38,10 +38,9 @@ internal static class ZoneRecords
         foreach (var record in records.OrderBy(IsOptional))
         {
             lines.Add($"\n; {record.Purpose()} ({(record.IsOptional() ? "optional" : "required")})");
-            if (record is { State: RecordState.Right, Type: "TXT" or "CNAME" } && record.Found != record.Wanted)
+            if (WhyNotToImport(record) is { } advice)
             {
-                // A second SPF or DMARC record would void the first, and a CNAME cannot stand beside an address.
-                lines.AddRange("; Keep the published record, which is as good as:", $"; {record.ToZoneLines()}");
+                lines.AddRange($"; {advice}", $"; {record.ToZoneLines()}");
                 continue;
             }
 
@@ -57,4 +56,17 @@ internal static class ZoneRecords
         ? $"{record.Name}. IN TXT "
             + string.Join(' ', record.Wanted.Chunk(StringLengthMax).Select(static part => $"\"{new string(part)}\""))
         : string.Join('\n', record.Wanted.Split(" | ").Select(value => $"{record.Name}. IN {record.Type} {value}"));
+
+    /// <summary>
+    /// A second SPF or DMARC record voids the first (RFC 7208 §4.5, RFC 7489 §6.6.3), and a CNAME cannot stand beside
+    /// an address. Replacing an SPF record would drop the domain's other senders.
+    /// </summary>
+    private static string? WhyNotToImport(PublishedRecord record) => (record.State, record.Purpose()) switch
+    {
+        (RecordState.Right, _) when record.Type is "TXT" or "CNAME" && record.Found != record.Wanted =>
+            "Keep the published record, which is as good as:",
+        (RecordState.Different, "SPF") => "Keep a single SPF record, and make it also allow the senders of this one:",
+        (RecordState.Unknown, "SPF" or "DMARC") => "The DNS lookup failed. Add this only if there is no such record:",
+        _ => null,
+    };
 }
