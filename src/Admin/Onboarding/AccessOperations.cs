@@ -76,6 +76,7 @@ internal sealed class AccessOperations(
     private static string? ObstacleOf(AccountRecord user) =>
         user.DirectoryKey is not null ? "The password is kept in a directory."
         : user.Suspended ? "The user is suspended."
+        : user.IsContained ? "The account is contained. Release it first."
         : null;
 
     private static AuditScope Audit(Caller caller, AccountRecord[] people, string access) =>

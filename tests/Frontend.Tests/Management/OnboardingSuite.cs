@@ -58,6 +58,18 @@ public abstract class OnboardingSuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task A_contained_account_is_skipped_instead_of_getting_a_link_that_cannot_work()
+    {
+        var d = await node.AddTenantAsync();
+        await node.OkAsync($"user contain ann@{d}");
+
+        var list = await node.Service<AccessOperations>().GrantAsync(Caller.Host, new([$"ann@{d}"]), Cancelled);
+
+        Assert.Empty(list.Value!.Items);
+        Assert.Equal($"ann@{d}", Assert.Single(list.Value.Skipped).Address);
+    }
+
+    [Fact]
     public async Task An_invitation_expires_no_later_than_the_token_that_made_it()
     {
         var (d, token) = (await node.AddTenantAsync(), Caller.Host with { Expires = DateTimeOffset.UnixEpoch });
