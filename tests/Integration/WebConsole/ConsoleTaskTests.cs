@@ -42,6 +42,18 @@ public sealed class ConsoleTaskTests(ConsoleSite site) : IClassFixture<ConsoleSi
     }
 
     [Fact]
+    public async Task A_whole_address_opens_its_user_although_it_is_part_of_another_address()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        site.Node.Admin("user", "add", $"m{tenant.User}");
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+
+        Answer answer = await admin.GetAsync($"/search?find={tenant.User}");
+
+        Assert.Matches(@"^/console/user\?\w+=alice", answer.Location);
+    }
+
+    [Fact]
     public async Task Menus_fit_a_laptop_screen_and_no_object_has_more_than_five_tabs()
     {
         using Workplace workplace = new();
