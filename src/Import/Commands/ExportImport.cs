@@ -28,14 +28,16 @@ internal sealed class ExportImport(
             $"tenants/{AdminClient.Escape(owner)}", TenantJson.Default.TenantView, cancellationToken) is null;
 
         // If the export names its tenant, no row of users.csv can choose another one.
-        var users = await ImportUsersAsync(owner, iterations);
+        var (users, domains) = await ImportUsersAsync(owner, iterations);
         if (isNew && users.Count == 0 && !isDryRun)
         {
             await client.SendAsync(
                 HttpMethod.Post, "tenants", new(owner!), TenantJson.Default.NewTenant, cancellationToken);
         }
 
-        await ImportScriptsAsync(users, owner, isSameTenant: isNew || tenant is null || tenant == summary.Tenant);
+        // Whoever edited the export could have put any tenant's name into it.
+        await ImportScriptsAsync(
+            users, owner, isSameTenant: isNew || tenant is null || (isTrusted && tenant == summary.Tenant));
         var skippedItems = await ImportCollectionsAsync(users);
         if (summary.Tenant is null)
         {
@@ -43,7 +45,6 @@ internal sealed class ExportImport(
         }
         else if (isNew || isTrusted || tenant is not null)
         {
-            string[] domains = [.. users.Select(static address => Split(address).Domain).Distinct()];
             await settings.ImportAsync(
                 client, terminal, owner!, new([], domains, isTrusted, isDryRun), cancellationToken);
         }
@@ -86,8 +87,8 @@ internal sealed class ExportImport(
     private void Warn(string text) => terminal.Error.WriteLine(SourceFiles.Visible($"Warning: {text}"));
 
     /// <summary>Sends a large list in parts.</summary>
-    /// <returns>The addresses of the users.</returns>
-    private async Task<List<string>> ImportUsersAsync(string? owner, int iterations)
+    /// <returns>The addresses of the users, and the domains of the users and aliases.</returns>
+    private async Task<(List<string> Users, string[] Domains)> ImportUsersAsync(string? owner, int iterations)
     {
         var files = new SourceFiles(Path.Combine(root, ExportNames.Users), Path.Combine(root, ExportNames.Aliases));
         var list = new UserList(null);
@@ -117,7 +118,9 @@ internal sealed class ExportImport(
         terminal.Line(
             Invariant($"{users:N0} users and {aliases:N0} aliases {(isDryRun ? "would be" : "were")} imported; ")
             + Invariant($"{kept:N0} were there already."));
-        return list.Users.ConvertAll(static user => user.Address);
+        var addresses = list.Users.ConvertAll(static user => user.Address);
+        var all = addresses.Concat(list.Aliases.Select(static alias => alias.Address));
+        return (addresses, [.. all.Select(static address => Split(address).Domain).Distinct()]);
     }
 
     /// <summary>The tenant's script is not activated for another tenant, because it would affect others.</summary>

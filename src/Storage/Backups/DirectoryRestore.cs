@@ -226,10 +226,17 @@ internal sealed class DirectoryRestore(
                 .ConfigureAwait(false);
         }
 
+        var paused = PauseSync(saved);
         var notes = await WriteAsync(session, new(OwnerKind.Tenant, id, saved.Name), saved.Settings)
             .ConfigureAwait(false);
-        return new(new(new(id), saved.Name), IsNew: true) { Notes = notes };
+        return new(new(new(id), saved.Name), IsNew: true) { Notes = [.. notes, .. paused] };
     }
+
+    /// <summary>A sync would give the addresses of users who are not restored yet to new accounts.</summary>
+    private static SettingNote[] PauseSync(SavedTenant saved) =>
+        saved.Settings.GetValueOrDefault("tenant_directory") is [var directory] && directory.Remove("next_sync")
+            ? [new(saved.Name, "automatic directory sync", "run \"directory sync\" once all users are restored")]
+            : [];
 
     private async ValueTask<Placed<DomainRecord>> PlaceAsync(ISqlSession session, SavedDomain saved)
     {

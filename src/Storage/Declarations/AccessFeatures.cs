@@ -1,5 +1,6 @@
 using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 
@@ -41,6 +42,7 @@ internal static class AccessFeatures
             OfUser("second_factor", "id", owner: "owner").Copied(Authority.Trusted, SecondFactor()) with
             {
                 IsIndivisible = true,
+                FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
                 AfterCopy = "UPDATE account SET has_second_factor = 1, credential_version = credential_version + 1 "
                     + "WHERE id = $1 AND EXISTS (SELECT 1 FROM second_factor WHERE owner = $1 AND kind <> 3)",
             },
@@ -56,6 +58,7 @@ internal static class AccessFeatures
             {
                 Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
                 RowsMax = 50 * AdministratorStore.PerTenantMax,
+                FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
             }),
         new(
             "second factor requirement",
@@ -100,4 +103,9 @@ internal static class AccessFeatures
         Number("counter", 0, long.MaxValue), Time("created"), Time("last_used").OrNull(),
         .. NotCopied("attempts", "it counts recent failures"),
     ];
+
+    /// <summary>The login's id is the salt of a recovery code and the user handle of a passkey.</summary>
+    private static string? WhyFactorCannotMove(SavedRow row) =>
+        Enum.Parse<FactorKind>(row["kind"]) == FactorKind.AuthenticatorApp ? null
+        : "passkeys and recovery codes work only for the original account, so their owner must make new ones";
 }

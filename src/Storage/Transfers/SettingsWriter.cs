@@ -100,6 +100,12 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
                 {
                     Note(copied.Describe(row), Kept);
                 }
+
+                foreach (var column in copied.Columns.Where(column =>
+                    column.Encryption is not null && row.ContainsKey(column.Name) && !there.ContainsKey(column.Name)))
+                {
+                    Note($"{copied.Feature} ({column.Name})", "the entry exists without this secret, so set it again");
+                }
             }
             else if ((FindProblem(copied, row) ?? (present.Count >= table.RowsMax
                 ? Invariant($"the limit of {table.RowsMax} entries is reached")

@@ -229,6 +229,66 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    public async Task A_restore_names_the_factors_that_cannot_work_and_pauses_the_directory_sync()
+    {
+        var d = (await FullTenant.AddAsync(sqlite)).Name;
+        const string OfTenant = "tenant = (SELECT id FROM tenant WHERE name = $1)";
+        const string OfUsers = $"owner IN (SELECT id FROM account WHERE {OfTenant})";
+        await sqlite.SqlAsync($"UPDATE tenant_directory SET next_sync = 32503680000000 WHERE {OfTenant}", d);
+        await sqlite.SqlAsync(
+            "INSERT INTO second_factor (owner, id, kind, name, flags, counter, created) SELECT owner, 'id' || k, k, "
+            + $"'', 0, 0, 1 FROM second_factor, (SELECT 2 AS k UNION SELECT 3) WHERE {OfUsers}", d);
+        var backup = await sqlite.BackUpAsync();
+        await RemoveAsync(sqlite, d);
+
+        var output = await sqlite.OkAsync($"tenant restore-backup {d}", backup);
+
+        Has("passkeys and recovery codes work only for the original account", output);
+        Has("automatic directory sync", output);
+        Assert.Equal("app", Assert.Single(await sqlite.SqlAsync($"SELECT id FROM second_factor WHERE {OfUsers}", d)));
+        Assert.Single(
+            await sqlite.SqlAsync($"SELECT '' FROM tenant_directory WHERE next_sync IS NULL AND {OfTenant}", d));
+    }
+
+    [Fact]
+    public async Task An_import_names_a_secret_that_an_earlier_import_left_out()
+    {
+        var (d, path, key) = ((await FullTenant.AddAsync(sqlite)).Name, sqlite.NewPath(), sqlite.NewPath());
+        await File.WriteAllTextAsync(key, Passphrase, Cancelled);
+        await sqlite.OkAsync($"export tenant {d} {path} --passphrase-file", key);
+        await postgres.OkAsync("import export --trust", path);
+
+        var output = await postgres.OkAsync($"import export {path} --trust --passphrase-file", key);
+
+        Has($"LDAP directory (bind_password) of {d}: the entry exists without this secret", output);
+    }
+
+    [Fact]
+    public async Task A_domain_with_only_aliases_does_not_block_the_settings_of_its_tenant()
+    {
+        var (d, path) = (await sqlite.AddTenantAsync(), sqlite.NewPath());
+        await sqlite.OkAsync($"sender block bulk.test --tenant {d}");
+        await sqlite.OkAsync($"export tenant {d}", path);
+        await File.AppendAllTextAsync($"{path}/aliases.csv", $"info@only.{d},ann@{d},{d}\r\n", Cancelled);
+
+        await postgres.OkAsync("import export", path);
+
+        Has("bulk.test", string.Join('\n', await FullTenant.DescribeAsync(postgres, d)));
+    }
+
+    [Fact]
+    public async Task An_untrusted_export_cannot_activate_a_script_by_naming_an_existing_tenant()
+    {
+        var (d, path) = ((await FullTenant.AddAsync(sqlite)).Name, sqlite.NewPath());
+        await sqlite.OkAsync($"export tenant {d}", path);
+        await postgres.OkAsync($"tenant add {d}");
+
+        await postgres.OkAsync($"import export --tenant {d}", path);
+
+        Has($"{d} sieve_script all 0", string.Join('\n', await FullTenant.DescribeAsync(postgres, d)));
+    }
+
+    [Fact]
     public async Task No_revive_restores_the_mail_of_present_users_only()
     {
         var d = await sqlite.AddTenantAsync();
