@@ -1,6 +1,5 @@
 using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 
