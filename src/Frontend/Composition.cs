@@ -239,7 +239,7 @@ internal static class Composition
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
         AddSpool(services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Owners.Table?.Nodes ?? [])));
-        services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
+        services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>().AddSingleton<MoveStore>();
         services.AddSingleton(provider => new MessageAcceptor(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<Spool>(),
             provider.GetRequiredService<IMailStore>().Bodies, provider.GetRequiredService<DeliveryOptions>(),
@@ -252,10 +252,7 @@ internal static class Composition
             Held = provider.GetRequiredService<MoveStore>().HeldMailboxes,
             RecordSubject = provider.GetRequiredService<SubjectRecorder>().RecordAsync,
         });
-        services.AddSingleton<MoveStore>();
-        services.AddSingleton<SubjectSettingStore>().AddSingleton(provider => new SubjectRecorder(
-            provider.GetRequiredService<SubjectSettingStore>().Tenants,
-            provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<MailTrace>()));
+        AddSubjectRecorder(services);
         services.AddSingleton(provider => new MessageImporter(
             provider.GetRequiredService<MailboxRegion>(), provider.GetRequiredService<IMailboxStore>(),
             provider.GetRequiredService<DeliveryOptions>(), provider.GetRequiredService<TimeProvider>(),
@@ -274,6 +271,11 @@ internal static class Composition
         services.AddSingleton<RetentionSearch>().AddJobs<IServiceProvider>(static provider =>
             [provider.GetRequiredService<RetentionSweep>().CreateJob(provider.GetRequiredService<RetentionSearch>())]);
     }
+
+    private static void AddSubjectRecorder(IServiceCollection services) =>
+        services.AddSingleton<SubjectSettingStore>().AddSingleton(provider => new SubjectRecorder(
+            provider.GetRequiredService<SubjectSettingStore>().Tenants,
+            provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<MailTrace>()));
 
     private static void AddSpool(IServiceCollection services) =>
         services.AddSingleton<LocalCopies>().AddSingleton<SpoolMetrics>().AddSingleton(provider => new Spool(
