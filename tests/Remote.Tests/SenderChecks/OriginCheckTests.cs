@@ -201,12 +201,13 @@ public sealed class OriginCheckTests : IDisposable
     public async Task Each_verdict_is_counted()
     {
         var counted = new List<string>();
+        var meters = _services.GetRequiredService<IMeterFactory>();
         using var listener = new MeterListener
         {
+            // Other tests' threads call this too, possibly after this test has ended.
             InstrumentPublished = (x, y) =>
             {
-                if (x.Meter.Scope == _services.GetRequiredService<IMeterFactory>()
-                    && x.Name == "mailcluster.origin.verdicts")
+                if (x.Meter.Scope == meters && x.Name == "mailcluster.origin.verdicts")
                 {
                     y.EnableMeasurementEvents(x);
                 }
