@@ -22,6 +22,7 @@ using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Moves;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.PasswordRules;
@@ -133,6 +134,7 @@ internal static class AdminFeatures
         new([typeof(QuarantineOperations)], QuarantineEndpoints.Map, () => QuarantineJson.Default,
             QuarantineCommand.AddTo),
         new([typeof(RelayOperations)], RelayEndpoints.Map, () => RelayJson.Default, RelayCommand.AddTo),
+        new([typeof(MoveOperations)], MoveEndpoints.Map, () => MoveJson.Default, MoveCommand.AddTo),
         new([typeof(SendingOperations)], SendingEndpoints.Map, () => SendingJson.Default, SendingCommand.AddTo),
         new([typeof(PoolOperations), typeof(SourcePoolStore)], PoolEndpoints.Map, () => PoolJson.Default,
             PoolCommand.AddTo),

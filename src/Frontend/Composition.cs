@@ -249,8 +249,10 @@ internal static class Composition
         {
             Filters = provider.GetRequiredService<DeliveryFilters>(),
             Copies = provider.GetRequiredService<LocalCopies>(),
+            Held = provider.GetRequiredService<MoveStore>().HeldMailboxes,
             RecordSubject = provider.GetRequiredService<SubjectRecorder>().RecordAsync,
         });
+        services.AddSingleton<MoveStore>();
         services.AddSingleton<SubjectSettingStore>().AddSingleton(provider => new SubjectRecorder(
             provider.GetRequiredService<SubjectSettingStore>().Tenants,
             provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<MailTrace>()));
@@ -281,7 +283,7 @@ internal static class Composition
             provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
             provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>(),
-            provider.GetRequiredService<LocalCopies>())
+            provider.GetRequiredService<LocalCopies>(), provider.GetRequiredService<MoveStore>().HeldMailboxes)
         {
             Quarantine = provider.GetRequiredService<QuarantineSize>(),
             Notices = provider.GetRequiredService<Actors.Sending.LimitNotices>(),

@@ -285,6 +285,13 @@ public sealed class AccountDirectory : IDisposable
         AddressName name, string spelling, CancellationToken cancellationToken)
     {
         var entry = await FindRecipientAsync(name, cancellationToken);
+        if (entry.Account is { IsAtRelayHost: true, Suspended: false }
+            && await FindDomainAsync(name.Domain, cancellationToken) is { Relay: not null })
+        {
+            // The address is relayed like any unknown one. The other server applies the user's forwarding.
+            return Unknown;
+        }
+
         var verdict = entry.Alias is not null ? await ExpandActiveAsync(name, spelling, entry, cancellationToken)
             : await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
             : entry.Mailbox ?? Unknown;
@@ -357,6 +364,10 @@ public sealed class AccountDirectory : IDisposable
             {
                 expansion.MetSuspended = true;
                 _metrics.AliasTargetUnresolved();
+            }
+            else if (entry.Account is { IsAtRelayHost: true } && domain.Relay is not null && mayPassOn)
+            {
+                expansion.AddRemote(target with { IsForRelayDomain = true });
             }
             else if (entry.Alias is not null && !target.IsItself)
             {

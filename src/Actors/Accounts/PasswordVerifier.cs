@@ -226,6 +226,7 @@ public sealed class PasswordVerifier : IDisposable
         {
             Password = account.PasswordStamp,
             SwitchedOff = account.SwitchedOff,
+            IsClosed = account.IsClosed,
         };
 
     /// <summary>

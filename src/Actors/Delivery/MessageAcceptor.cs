@@ -61,6 +61,9 @@ public sealed partial class MessageAcceptor
     /// <summary>Adds the subject of a committed message to the trace. If null, none is recorded.</summary>
     internal Func<AcceptedMessage, ValueTask>? RecordSubject { get; init; }
 
+    /// <summary>If null, every mailbox takes deliveries.</summary>
+    internal HeldMailboxes? Held { get; init; }
+
     /// <summary>If null, local copies get no delivery fields.</summary>
     internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
 
@@ -84,8 +87,9 @@ public sealed partial class MessageAcceptor
             message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
         var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
 
-        // If any recipient is remote, one write batch spools the copies for all recipients.
-        var isOurs = !message.GoesElsewhere && message.ExtraRows.IsEmpty;
+        // If any recipient is remote or held, one write batch spools the copies for all recipients.
+        var isHeld = Held is not null && await Held.MayContainAnyAsync(mailboxes);
+        var isOurs = !isHeld && !message.GoesElsewhere && message.ExtraRows.IsEmpty;
         var filtered = isOurs && Filters?.MayFilter(mailboxes) == true
             ? await Filters.DecideAsync(message, command, mailboxes) : null;
         if (filtered?.Refusal is { } refusal)
@@ -137,7 +141,7 @@ public sealed partial class MessageAcceptor
         return verdict;
 
         ValueTask<AcceptVerdict> SpoolAsync(ImmutableArray<MailboxId> left) =>
-            _spool.AcceptAsync(message, left, since, acknowledgementDelay, hurry);
+            _spool.AcceptAsync(message, left, since, isHeld ? TimeSpan.Zero : acknowledgementDelay, hurry);
     }
 
     /// <summary>

@@ -54,7 +54,8 @@ public sealed partial class Spool
     internal Spool(
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
         ILoggerFactory log, MailTrace? trace, ElsewhereRows? remoteRows, SenderReports? reports,
-        SpooledFilters? filters, SpooledInvitations? invitations = null, LocalCopies? copies = null)
+        SpooledFilters? filters, SpooledInvitations? invitations = null, LocalCopies? copies = null,
+        HeldMailboxes? held = null)
     {
         _store = store;
         _remoteRows = remoteRows;
@@ -72,6 +73,7 @@ public sealed partial class Spool
             Filters = filters,
             Invitations = invitations,
             Copies = copies,
+            Held = held,
         };
         _actor = system.ActorOf(
             SpoolActor.Props(sender, store, options, metrics, region.Owners, _time), "spool");

@@ -45,6 +45,8 @@ internal sealed class SpoolSender(
 
     public LocalCopies? Copies { get; init; }
 
+    public HeldMailboxes? Held { get; init; }
+
     /// <param name="works">
     /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
     /// </param>
@@ -76,6 +78,11 @@ internal sealed class SpoolSender(
                 return await ParkAsync(mailbox, rows, guard);
             }
 
+            if (Held is not null && await Held.ContainsAsync(mailbox))
+            {
+                return await HoldAsync(mailbox, rows, guard);
+            }
+
             return await CarryAsync(mailbox, rows, options.VisitDeadline - time.GetElapsedTime(since), works, guard);
         }
         catch (AskFailedException failure)
@@ -101,6 +108,20 @@ internal sealed class SpoolSender(
     }
 
     public void ReadFailed(Exception failure) => DeliveryLog.SpoolNotRead(log, failure);
+
+    /// <summary>
+    /// Records once why the rows wait, and gives up those that are too old. The others stay due, so that they are
+    /// delivered as soon as the move ends.
+    /// </summary>
+    private async Task<SpoolProtocol.Visited> HoldAsync(
+        MailboxId mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
+    {
+        var now = time.GetUtcNow();
+        var noted = rows.RemoveAll(row => row.Attempts > 0 && now - row.Queued < options.Lifetime);
+        return noted.IsEmpty
+            ? new(mailbox, VisitEnd.Failed, options.SweepInterval)
+            : await DeferAsync(mailbox, noted, HeldMailboxes.Reason, guard);
+    }
 
     /// <summary>Returns the result for a mailbox that another node owns and delivers to.</summary>
     private SpoolProtocol.Visited OwnedByOtherNode(MailboxId mailbox) =>

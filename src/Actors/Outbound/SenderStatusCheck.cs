@@ -162,7 +162,8 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         var verdict = await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None);
         if (verdict is not RecipientVerdict.Local local)
         {
-            return verdict is RecipientVerdict.Unknown && SenderRewriting.IsRewritten(path.LocalPart)
+            return verdict is RecipientVerdict.Unknown && (SenderRewriting.IsRewritten(path.LocalPart)
+                || await directory.FindOwnerAsync(alias, CancellationToken.None) is { IsAtRelayHost: true })
                 ? null : ObstacleOf(verdict);
         }
 

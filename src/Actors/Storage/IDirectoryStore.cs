@@ -12,6 +12,9 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 
     /// <summary>The stored form of the domain's <see cref="JunkControl.RelayTarget"/>, or null for none.</summary>
     internal string? Relay { get; init; }
+
+    /// <summary>The networks of its <see cref="JunkControl.TrustedServers"/>, separated by spaces, or null.</summary>
+    internal string? TrustedServers { get; init; }
 }
 
 /// <param name="Keys">
@@ -65,6 +68,14 @@ public sealed record AccountRecord(
     internal bool MaySend => (SwitchedOff & UserSwitches.Sending) == 0;
 
     internal bool MayForwardOutside => (SwitchedOff & UserSwitches.OutsideForwarding) == 0;
+
+    internal MoveState Move { get; init; }
+
+    /// <summary>The user's mail goes to the domain's relay host, if it has one.</summary>
+    internal bool IsAtRelayHost => Move is MoveState.Moving or MoveState.Away;
+
+    /// <summary>A move has closed the mailbox, so that no client sees or changes an incomplete copy.</summary>
+    internal bool IsClosed => Move is MoveState.Moving or MoveState.Held or MoveState.Away;
 
     internal bool HasSecondFactor { get; init; }
 

@@ -9,7 +9,7 @@ internal static class CommandOverview
     [
         ("Set up and run", ["init", "serve", "doctor", "check-config", "cluster", "jobs", "certificate"]),
         ("Tenants and users", ["tenant", "domain", "user", "alias", "app-password", "directory", "quota", "search"]),
-        ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export"]),
+        ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export", "move"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit"]),
         ("Administrators", ["admin", "token", "second-factor", "password-rule"]),

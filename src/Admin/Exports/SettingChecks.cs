@@ -70,6 +70,8 @@ internal static class SettingChecks
             && DkimOperations.Check(new(null, days)) is null,
         "mta_sts_mode" => value is "testing" or "enforce" or "none",
         "relay" => value.Split(' ').Length > 2 && RelayTarget.FromStored(value).Stored == value,
+        DomainSettingStore.RelayTrust => value.Split(' ') is { Length: <= TrustedServers.NetworksMax } networks
+            && networks.All(static text => TrustedServers.Parse(text) is not null),
         _ => IsSending(SendingLevel.Domain, name, value),
     };
 

@@ -8,7 +8,8 @@ namespace MailCluster.Admin.Relays;
 internal static class RelayCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "relay", "Passes the mail for a domain's unknown recipients on to another server", Set, Show, Test, Remove);
+        "relay", "Passes the mail for a domain's unknown recipients on to another server", Set, Show, Test, Trust,
+        Remove);
 
     private static Command Set(Terminal terminal, AdminTarget target)
     {
@@ -75,6 +76,36 @@ internal static class RelayCommand
         });
     }
 
+    private static Command Trust(Terminal terminal, AdminTarget target)
+    {
+        var domain = Domain();
+        var networks = new Argument<string[]>("networks")
+        {
+            Description = "The IP addresses or networks that the old servers send from",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var off = new Option<bool>("--off") { Description = "Trusts no server any more" };
+        var command = new Command("trust", "Accepts a domain's mail from its old servers without SPF and DMARC")
+        {
+            domain, networks, off,
+        };
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(networks) is [_, ..] == result.GetValue(off))
+            {
+                result.AddError("Give either networks or --off.");
+            }
+        });
+        command.SetExamples("relay trust example.test 192.0.2.1 2001:db8::1", "relay trust example.test --off");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            var name = arguments.GetRequiredValue(domain);
+            Print(terminal, name, await client.PutAsync(
+                $"{PathOf(name)}/trust", new(arguments.GetValue(networks) ?? []), RelayJson.Default.RelayTrustRequest,
+                RelayJson.Default.RelayView, cancellationToken));
+        });
+    }
+
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var domain = Domain();
@@ -99,6 +130,11 @@ internal static class RelayCommand
         terminal.Line(view.Hosts.Count == 0 ? $"Unknown recipients of {domain} are refused."
             : $"Unknown recipients of {domain} go to {string.Join(", ", view.Hosts)}, with {view.Tls} TLS. "
                 + Invariant($"Queued messages: {view.Queued}."));
+        if (view.Trusted is [_, ..])
+        {
+            terminal.Line($"Trusted servers: {string.Join(", ", view.Trusted)}.");
+        }
+
         foreach (var warning in view.Warnings)
         {
             terminal.Error.WriteLine($"Warning: {warning}");

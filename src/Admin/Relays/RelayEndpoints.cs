@@ -25,6 +25,10 @@ internal static class RelayEndpoints
                     Caller caller, RelayOperations relays, CancellationToken cancel) =>
                     relays.RemoveAsync(caller, domain, force == true, cancel).NoContentAsync())
             .Describe("removeRelay", "Refuses a domain's unknown recipients again", 404, 409);
+        api.MapPut("/domains/{domain}/relay/trust",
+                (string domain, RelayTrustRequest request, Caller caller, RelayOperations relays,
+                    CancellationToken cancel) => relays.TrustAsync(caller, domain, request, cancel).OkAsync())
+            .Describe("trustRelay", "Names the old servers that pass on a domain's mail", 404);
         api.MapPost("/domains/{domain}/relay/test",
                 (string domain, RelayTestRequest request, Caller caller, RelayOperations relays,
                     CancellationToken cancel) => relays.TestAsync(caller, domain, request, cancel).OkAsync())

@@ -12,7 +12,14 @@ internal sealed record RelayView(
     [property: Description("Empty if the domain's unknown recipients are refused")] IReadOnlyList<string> Hosts,
     string Tls,
     [property: Description("Message copies that wait for the relay hosts")] long Queued,
-    [property: Description("Settings that keep mail from being relayed")] IReadOnlyList<string> Warnings);
+    [property: Description("Settings that keep mail from being relayed")] IReadOnlyList<string> Warnings)
+{
+    [Description("The networks whose mail for the domain is not checked by SPF, DMARC, DNS lists or greylisting")]
+    public IReadOnlyList<string> Trusted { get; init; } = [];
+}
+
+internal sealed record RelayTrustRequest(
+    [property: Description("IP addresses or networks. An empty list ends the trust")] IReadOnlyList<string> Networks);
 
 internal sealed record RelayTestRequest(
     [property: Description("An address in the domain, or its part before the @. Default: postmaster")]
@@ -28,6 +35,7 @@ internal sealed record RelayTestView(
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(RelayRequest))]
 [JsonSerializable(typeof(RelayView))]
+[JsonSerializable(typeof(RelayTrustRequest))]
 [JsonSerializable(typeof(RelayTestRequest))]
 [JsonSerializable(typeof(RelayTestView))]
 internal sealed partial class RelayJson : JsonSerializerContext;

@@ -14,7 +14,7 @@ namespace MailCluster.Admin.Relays;
 /// <summary>Manages the relay hosts that receive the mail for a domain's unknown recipients.</summary>
 internal sealed class RelayOperations(
     CallerDirectory lookup, IDirectoryStore directory, DomainSettingStore settings, RelayRoutes routes,
-    RecipientProbe probe, OutboundMail outbound, OutboundOptions options)
+    RecipientProbe probe, OutboundMail outbound, OutboundOptions options, MoveStore moves)
 {
     private const int HostsMax = 5;
 
@@ -59,9 +59,42 @@ internal sealed class RelayOperations(
                     + "delivered, name another host, or force the removal.");
             }
 
-            using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null);
+            if (!isForced && domain.Relay is not null
+                && await moves.CountRelayedAsync(domain.Id, cancellationToken) is > 0 and var users)
+            {
+                return Refusal.Conflict(
+                    "Users are still at the relay host",
+                    Invariant($"Users of {domain.Name} whose mail goes to the relay host: {users}. ")
+                    + "Finish or cancel their move, or force the removal.");
+            }
+
+            using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null)
+                .Set("trusted", domain.TrustedServers, null);
             await settings.SetRelayAsync(domain, null, cancellationToken);
             return null;
+        });
+
+    /// <summary>Only the host may trust a server, because a tenant could forward forged mail that way.</summary>
+    public Task<Outcome<RelayView>> TrustAsync(
+        Caller caller, string name, RelayTrustRequest request, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ChangeHost, name, cancellationToken).RunAsync<RelayView>(async domain =>
+        {
+            var networks = request.Networks.Select(static text => TrustedServers.Parse(text ?? "")).Distinct().ToList();
+            if (networks.Count > TrustedServers.NetworksMax || networks.Contains(null))
+            {
+                return Refusal.Invalid(
+                    "The list of networks",
+                    $"Name up to {TrustedServers.NetworksMax} IP addresses, or networks such as 192.0.2.0/28. "
+                    + "A network may be as large as /24, or /48 in IPv6.");
+            }
+
+            var stored = networks.Count == 0 ? null : string.Join(' ', networks);
+            using (caller.Audit("domain.relay-trust", domain).Set("trusted", domain.TrustedServers, stored))
+            {
+                await settings.SetTrustAsync(domain, stored, cancellationToken);
+            }
+
+            return await ViewAsync(domain with { TrustedServers = stored }, cancellationToken);
         });
 
     /// <summary>Asks the relay hosts about a recipient, without the cache.</summary>
@@ -137,9 +170,10 @@ internal sealed class RelayOperations(
 
     private async Task<RelayView> ViewAsync(DomainRecord domain, CancellationToken cancellationToken)
     {
+        var trusted = domain.TrustedServers?.Split(' ') ?? [];
         if (TargetOf(domain) is not { } target)
         {
-            return new([], NameOf(RelayTls.Opportunistic), 0, []);
+            return new([], NameOf(RelayTls.Opportunistic), 0, []) { Trusted = trusted };
         }
 
         var warnings = new List<string>();
@@ -155,6 +189,6 @@ internal sealed class RelayOperations(
 
         return new(
             [.. target.Hosts.Select(static host => host.ToString())], NameOf(target.Tls),
-            await settings.CountRelayedAsync(domain, cancellationToken), warnings);
+            await settings.CountRelayedAsync(domain, cancellationToken), warnings) { Trusted = trusted };
     }
 }

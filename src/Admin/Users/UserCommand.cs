@@ -3,6 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.Moves;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Search;
@@ -91,6 +92,7 @@ internal static class UserCommand
     internal static string State(UserView user) =>
         user.Suspended ? "suspended"
         : user.Contained ? "contained"
+        : user.Move is not (null or MoveNames.Finished) ? user.Move
         : user.FromDirectory ? "active, from the directory"
         : !user.CanLogIn ? "no password"
         : user.ForeignScheme is { } scheme ? $"active, {scheme} until the next login"

@@ -26,6 +26,10 @@ public sealed record UserView(
     [Description("The account was stolen, and cannot log in or send until it is released")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Contained { get; init; }
+
+    [Description("The state of a move from or to another server: moving, held, finished or away")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Move { get; init; }
 }
 
 public sealed record NewUser(

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Moves;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
@@ -197,6 +198,7 @@ internal sealed class UserOperations(
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
         Contained = row.IsContained,
+        Move = row.Move == MoveState.None ? null : MoveNames.Of(row.Move),
         MustChangePassword = row.MustChangePassword,
     };
 

@@ -94,7 +94,7 @@ internal sealed class DavLogins(
         && CryptographicOperations.FixedTimeEquals(
             MemoryMarshal.AsBytes(header.AsSpan()), MemoryMarshal.AsBytes(last.Header.AsSpan()))
         && await directory.FindLoginAsync(last.User.Address, http.RequestAborted) is { Suspended: false } now
-        && !now.SwitchedOff.HasFlag(UserSwitches.Dav)
+        && !now.SwitchedOff.HasFlag(UserSwitches.Dav) && !now.IsClosed
         && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
             == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
         && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
@@ -180,7 +180,7 @@ internal sealed class DavLogins(
     private async ValueTask<(SaslIdentity?, DavError?)> ConcludeAsync(
         HttpContext http, string scheme, string? name, LogonVerdict verdict, SaslAnswer answer)
     {
-        if (answer is SaslAnswer.Unavailable)
+        if (answer is SaslAnswer.Unavailable || ProtocolSwitch.IsClosed(answer, UserSwitches.Dav))
         {
             settings.CountLogin(scheme, "unavailable");
             return (null, DavError.Unavailable);

@@ -17,6 +17,8 @@ namespace MailCluster.Remote.Origin;
 /// </remarks>
 public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMetrics metrics, TimeProvider time)
 {
+    private const string PassedOn = "passed on by a trusted server";
+
     private readonly SpfCheck _spf = new(dns, time);
 
     /// <summary>Always returns a report within the time limit. A DNS timeout results in "temperror".</summary>
@@ -55,7 +57,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         var mailFrom = CheckSpfAsync(
             SpfQuestion.OfMailFrom(
                 run.Facts.Client, run.Facts.ReversePath, run.Facts.HeloName, run.Facts.AuthservId), run);
-        var senderId = options.ChecksSenderId ? CheckSenderIdAsync(run) : null;
+        var senderId = options.ChecksSenderId && !run.Facts.IsPassedOn ? CheckSenderIdAsync(run) : null;
         var dkim = CheckDkimAsync(keys, run);
         var arc = CheckArcAsync(keys, run);
         await Task.WhenAll(prepared, helo, mailFrom, dkim, arc, senderId ?? Task.CompletedTask).ConfigureAwait(false);
@@ -71,6 +73,12 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             .. (await dkim).Select(x => new AuthenticatedName(OriginMethod.Dkim, x.Code, x.Domain)),
         ];
         var author = await CheckDmarcAsync(dmarc, names, run).ConfigureAwait(false);
+        if (run.Facts.IsPassedOn && author.Code == OriginResult.Fail)
+        {
+            // SPF may have passed at the first server.
+            author = new(OriginResult.None, PassedOn, author.AuthorDomain, DmarcRequest.Nothing);
+        }
+
         var isOverridden = author.Code == OriginResult.Fail && IsVouchedFor(await arc, author.AuthorDomain);
         ImmutableArray<OriginVerdict> verdicts =
         [
@@ -87,10 +95,12 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             isOverridden ? DmarcRequest.Nothing : author.Request, author.AuthorDomain, isOverridden);
     }
 
-    private Task<SpfVerdict> CheckSpfAsync(SpfQuestion question, Run run) => WithinAsync(
-        x => _spf.CheckAsync(question, x),
-        new(OriginResult.TempError, QueryName.From(question.Domain) ?? "", "DNS timed out", null),
-        run.Lookups, run.Caller);
+    private Task<SpfVerdict> CheckSpfAsync(SpfQuestion question, Run run) => run.Facts.IsPassedOn
+        ? Task.FromResult(new SpfVerdict(OriginResult.None, QueryName.From(question.Domain) ?? "", PassedOn, null))
+        : WithinAsync(
+            x => _spf.CheckAsync(question, x),
+            new(OriginResult.TempError, QueryName.From(question.Domain) ?? "", "DNS timed out", null),
+            run.Lookups, run.Caller);
 
     private Task<ImmutableArray<DkimVerdict>> CheckDkimAsync(DkimKeys keys, Run run) => run.Head is null
         ? Task.FromResult<ImmutableArray<DkimVerdict>>([new(OriginResult.Policy, "header too long", "")])

@@ -6,7 +6,11 @@ namespace MailCluster.Remote.Origin;
 /// <param name="HeloName">The argument of HELO or EHLO, which may not be a valid name.</param>
 /// <param name="ReversePath">The envelope sender without angle brackets. Empty for the null sender.</param>
 /// <param name="AuthservId">Our name in Authentication-Results: (RFC 8601 §2.5), one for the whole cluster.</param>
-public sealed record OriginFacts(IPAddress Client, string HeloName, string ReversePath, string AuthservId);
+public sealed record OriginFacts(IPAddress Client, string HeloName, string ReversePath, string AuthservId)
+{
+    /// <summary>The client is a trusted server that only passes the message on, so SPF cannot be checked.</summary>
+    internal bool IsPassedOn { get; init; }
+}
 
 /// <param name="Field">The Authentication-Results field with its CRLF, to be placed above our Received field.</param>
 /// <param name="Request">The action that the DMARC policy requests. Nothing if the failure was overridden.</param>

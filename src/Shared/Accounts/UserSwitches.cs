@@ -40,6 +40,14 @@ internal static class ProtocolSwitch
         _ => null,
     };
 
+    /// <summary>
+    /// Returns whether the login must get a temporary failure, because a move has closed the mailbox. Clients then try
+    /// again later, and do not ask for another password. The user can still send mail.
+    /// </summary>
+    public static bool IsClosed(SaslAnswer answer, UserSwitches protocol) => protocol != UserSwitches.Smtp
+        && answer is SaslAnswer.PasswordAccepted { Identity.IsClosed: true }
+            or SaslAnswer.Keys { Identity.IsClosed: true } or SaslAnswer.Account { Identity.IsClosed: true };
+
     public static UserSwitches Of(string protocol) => protocol switch
     {
         "imap" => UserSwitches.Imap,

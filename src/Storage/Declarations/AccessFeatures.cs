@@ -76,6 +76,7 @@ internal static class AccessFeatures
                 IsIndivisible = true,
             }),
         new("containment", OwnRow(OwnerKind.User, Authority.Tenant, Number("contained", 0, 2).Or(0))),
+        new("state of a move", OfUser("user_move", "mailbox").Transient("it describes the mailbox on this server")),
         new(
             "open invitations",
             OfUser("invitation", "owner", owner: "owner").LeftOut("their links lead to this server"),

@@ -14,7 +14,8 @@ internal static class DirectoryReads
 
     private const string Domains =
         "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant), "
-        + RelayOfDomain + " FROM domain ";
+        + RelayOfDomain + ", (SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = '"
+        + DomainSettingStore.RelayTrust + "') FROM domain ";
 
     // An account counts as suspended while its tenant is.
     private const string Accounts =
@@ -23,7 +24,8 @@ internal static class DirectoryReads
         + "a.has_second_factor, t.requires_second_factor, "
         + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant), "
         + "a.directory_no_login, a.display_name, a.must_change_password, a.contained, "
-        + "a.switches_off | (t.switches_off & (~a.switches_on)) "
+        + "a.switches_off | (t.switches_off & (~a.switches_on)), "
+        + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id) "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -112,6 +114,7 @@ internal static class DirectoryReads
         {
             IsTenantSuspended = !row.IsNull(3) && row.Number(3) != 0,
             Relay = row.IsNull(4) ? null : row.Text(4),
+            TrustedServers = row.IsNull(5) ? null : row.Text(5),
         };
 
     private static AccountRecord Account(ISqlRow row)
@@ -139,6 +142,7 @@ internal static class DirectoryReads
             MustChangePassword = directoryKey is null && row.Number(18) != 0,
             HasNoLogin = isContained || (directoryKey is not null && row.Number(16) != 0),
             IsContained = isContained,
+            Move = (MoveState)(row.NumberOrNull(21) ?? 0),
             SwitchedOff = isContained ? UserSwitches.All : (UserSwitches)row.Number(20),
             ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
             AppPasswords = row.IsNull(12)

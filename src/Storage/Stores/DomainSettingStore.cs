@@ -22,6 +22,7 @@ internal sealed record DomainSettings(string[]? DkimAlgorithms, int? DkimRotatio
 internal sealed class DomainSettingStore(ISqlEngine engine)
 {
     public const string DkimRotationDays = "dkim_rotation_days";
+    public const string RelayTrust = "relay_trust";
 
     private const string DkimAlgorithms = "dkim_algorithms";
     private const string MtaStsMode = "mta_sts_mode";
@@ -73,10 +74,17 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
             session => SetAsync(session, domain, MtaStsMode, mode),
             static changed => changed > 0 ? s_notice : default, cancellationToken);
 
-    /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>.</param>
+    /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>. Null also ends the trust.</param>
     public Task SetRelayAsync(DomainRecord domain, string? relay, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => SetRelayAsync(session, domain.Id, relay),
+            async session => await SetRelayAsync(session, domain.Id, relay).ConfigureAwait(false)
+                + (relay is null ? await SetAsync(session, domain.Id, RelayTrust, null).ConfigureAwait(false) : 0),
+            changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
+
+    /// <param name="networks">The value of <see cref="DomainRecord.TrustedServers"/>.</param>
+    public Task SetTrustAsync(DomainRecord domain, string? networks, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            session => SetAsync(session, domain.Id, RelayTrust, networks),
             changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
 
     public static ValueTask<int> SetRelayAsync(ISqlSession session, DomainId domain, string? relay) =>

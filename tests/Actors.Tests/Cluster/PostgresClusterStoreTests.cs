@@ -206,7 +206,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
         Assert.Equal(45, (await OpenAsync()).Migrations);
-        Assert.Equal(52, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(53, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(

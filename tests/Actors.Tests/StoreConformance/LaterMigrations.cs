@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoUserMoves +
         UndoSwitches +
         UndoFormerNames +
         UndoPasswordRule +
@@ -55,6 +56,8 @@ internal static class LaterMigrations
     private const string UndoSwitches =
         "ALTER TABLE account DROP COLUMN switches_off; ALTER TABLE account DROP COLUMN switches_on; "
         + "ALTER TABLE account DROP COLUMN contained; ALTER TABLE tenant DROP COLUMN switches_off; ";
+
+    private const string UndoUserMoves = "DROP TABLE user_move; ";
 
     private const string UndoFormerNames = "DROP TABLE former_name; ";
 

@@ -70,6 +70,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PUT", "tenants/t/trace", """{"subjects":false}"""),
         ("POST", "domains/json.test/relay/test", """{"recipient":"old"}"""),
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),
+        ("PUT", "domains/json.test/relay/trust", """{"networks":["192.0.2.1"]}"""),
+        ("POST", "moves", """{"state":"none","users":["ann@json.test"],"force":false}"""),
         ("PUT", "tenants/put", """{"suspended":false,"totalStorage":"1G","maxUsers":"1","searchIndex":true}"""),
         ("PUT", "domains/put.test", """{"tenant":"put"}"""),
         ("PUT", "users/put@json.test", """{"password":"x","hash":null,"suspended":false}"""),

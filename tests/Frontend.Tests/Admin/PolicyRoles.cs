@@ -50,6 +50,9 @@ internal static class PolicyRoles
         {
             Before = ["""PUT domains/{domain}/relay {"hosts":["old.relay.test"]}"""],
         },
+        new("PUT domains/{domain}/relay/trust", Who.Host, "domain.relay-trust", """{"networks":["192.0.2.1"]}"""),
+        new("GET users/{address}/move", Who.Host),
+        new("POST moves", Who.Host, "user.move", """{"state":"held","users":["{address}"],"force":true}"""),
         new("POST domains/{domain}/relay/test", Who.ChangeTenant, Body: "{}") { Status = 409 },
     ];
 

@@ -365,6 +365,93 @@ public abstract class PolicySuite(PolicySite site)
             site.TryApi("PUT", "domains/inside.test/relay", new { hosts = new[] { $"{host}:{port}" } }, token);
     }
 
+    [Fact]
+    public void Mail_for_a_moving_user_is_relayed_then_waits_and_is_delivered_when_the_move_is_finished()
+    {
+        (string ann, string bob) = site.AddTenant("staged");
+        IPEndPoint at = site.Hosts.AddHost("staged-old.test");
+        Receiver old = site.Hosts.Listen(at);
+        site.Api("POST", "aliases", new { address = "team@staged.test", targets = new[] { ann, bob } });
+        site.Api("PUT", "domains/staged.test/relay", new { hosts = new[] { at.ToString() } });
+        site.First.Admin("user", "forward", ann, bob);
+        using Dialogue pop3 = Dialogue.Pop3(site.Second.Pop3s, ann, Password, tls: true);
+
+        // The forwarding is left to the old server, so Bob gets only his copy from the alias.
+        SetMove("moving", ann);
+        Starts("-ERR", pop3.ReadLine());
+        using Dialogue again = Dialogue.Connect(site.Second.Endpoint("imaps"), tls: true);
+        again.Expect("* OK");
+        again.Ask($"a LOGIN {ann} \"{Password}\"", "a NO [UNAVAILABLE]");
+        LogIn(ann).Dispose();
+        Starts("250", site.Send(Clean, Far, "Subject: direct", ["ann+tag@staged.test"]));
+        Starts("250", site.Send(Clean, Far, "Subject: alias", ["team@staged.test"]));
+        Until.True(() => old.Taken.Length == 2, "the old server has both messages");
+        Assert.Equal(
+            ["ann+tag@staged.test", ann], old.Taken.SelectMany(mail => mail.Recipients).Order(StringComparer.Ordinal));
+        Assert.Equal(409, site.TryApi("DELETE", "domains/staged.test/relay").Status);
+
+        site.First.Admin("user", "forward", ann, "--off");
+        SetMove("held", ann);
+        Starts("250", site.Send(Clean, Far, "Subject: held", ["team@staged.test"]));
+        site.AssertMail(bob, "INBOX/alias", "INBOX/held");
+        site.AssertTraced(ann, "the mailbox is being moved");
+        Assert.Contains(
+            $"{ann}\theld\t0\t1", site.First.Admin("move", "status", "staged.test"), StringComparison.Ordinal);
+
+        Assert.Contains(
+            $"Skipped {bob}", site.First.Admin("move", "finish", "--tenant", "staged"), StringComparison.Ordinal);
+        site.AssertMail(ann, "INBOX/held");
+        Assert.Equal(2, old.Taken.Length);
+        Assert.Empty(site.Api("POST", "moves", new { state = "moving", users = new[] { ann } })
+            .GetProperty("users").EnumerateArray());
+        Assert.Equal("finished", site.Api("GET", $"users/{ann}").GetProperty("move").GetString());
+    }
+
+    [Fact]
+    public void A_trusted_old_server_passes_on_mail_only_for_its_own_domain()
+    {
+        const string Old = "198.51.100.9";
+        const string Bank = "x@strict.test";
+        (string ann, _) = site.AddTenant("trusts");
+        (string other, _) = site.AddTenant("neighbour");
+        site.Dns.AddText("strict.test", "v=spf1 -all");
+        site.Dns.AddText("_dmarc.strict.test", "v=DMARC1; p=reject");
+        site.Api("PATCH", "tenants/trusts", new { dmarc = "refuse" });
+        site.Api("PATCH", "tenants/neighbour", new { dmarc = "refuse" });
+        site.Api("POST", "aliases", new { address = "out@trusts.test", targets = new[] { other } });
+        Assert.All(
+            ["0.0.0.0/0", "10.1", "192.0.2.1/24", "old.test", "::/0"],
+            text => Assert.Equal(
+                400, site.TryApi("PUT", "domains/trusts.test/relay/trust", new { networks = new[] { text } }).Status));
+        Starts("550 5.7.1", Send(Clean, ann));
+
+        site.First.Admin("relay", "trust", "trusts.test", Clean, "198.51.100.8/30");
+        Until.True(() => site.Rcpt(Old, $"{Guid.NewGuid():N}@far.test", ann)[0] == '2', "it is not greylisted");
+        Starts("450", site.Rcpt(Old, Far, other));
+        Starts("550", site.Rcpt(Old, Far, Far));
+
+        // The scanner of this listener files all that it accepts as junk.
+        Starts("250", Send(Clean, ann));
+        site.AssertMail(ann, "Junk/passed on");
+        Starts("550 5.7.1", Send("192.0.2.2", ann));
+        Starts("550 5.7.1", Send(Clean, other));
+        Starts("550 5.7.1", Send(Clean, ann, other));
+        Starts("550 5.7.1", Send(Clean, "out@trusts.test"));
+
+        site.First.Admin("relay", "remove", "trusts.test");
+        Until.True(() => Send(Clean, ann)[0] == '5', "the trust has ended");
+
+        string Send(string client, params string[] to) =>
+            site.Send(client, Bank, $"From: {Bank}\r\nSubject: passed on", to, "scanned");
+    }
+
+    /// <summary>Sets the state, and waits until the node that takes the mail has dropped its caches.</summary>
+    private void SetMove(string state, string user)
+    {
+        site.Api("POST", "moves", new { state, users = new[] { user }, force = true });
+        site.List("users/bob@staged.test", "bob@staged.test", "block", "nobody.test");
+    }
+
     private static void Starts(string expected, string reply) =>
         Assert.StartsWith(expected, reply, StringComparison.Ordinal);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
@@ -8,7 +9,7 @@ namespace MailCluster.Frontend.Edge.Inspection;
 /// <summary>Creates each listener's message inspectors, and disposes of their milter clients.</summary>
 internal sealed class BindingInspectors(
     MailClusterOptions options, OriginCheck origin, OriginMetrics originMetrics, DmarcActions actions,
-    MilterMetrics metrics, TimeProvider time, ILogger<BindingInspectors> log) : IDisposable
+    MilterMetrics metrics, AccountDirectory directory, TimeProvider time, ILogger<BindingInspectors> log) : IDisposable
 {
     private readonly List<IDisposable> _clients = [];
 
@@ -29,7 +30,7 @@ internal sealed class BindingInspectors(
     public void Dispose() => _clients.ForEach(static client => client.Dispose());
 
     private OriginInspector Origin(SmtpBindingOptions binding, string authservId) => new(
-        origin, authservId, binding.SenderChecks == SenderChecks.Policy ? actions : null, originMetrics);
+        origin, authservId, binding.SenderChecks == SenderChecks.Policy ? actions : null, originMetrics, directory);
 
     private MilterInspector Milter(MilterOptions milter, SmtpBindingOptions binding)
     {

@@ -1,4 +1,6 @@
 using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared.Smtp;
@@ -12,7 +14,8 @@ namespace MailCluster.Frontend.Edge.Inspection;
 /// <param name="authservId">Our name in the Authentication-Results header (RFC 8601 §2.5).</param>
 /// <param name="actions">Null to record the results without enforcing DMARC.</param>
 internal sealed class OriginInspector(
-    OriginCheck check, string authservId, DmarcActions? actions, OriginMetrics metrics) : IMessageInspector
+    OriginCheck check, string authservId, DmarcActions? actions, OriginMetrics metrics, AccountDirectory directory)
+    : IMessageInspector
 {
     private const string FieldName = "Authentication-Results";
 
@@ -27,7 +30,10 @@ internal sealed class OriginInspector(
         var client = message.Client.Address;
         var facts = new OriginFacts(
             client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client, message.Envelope.Helo,
-            TraceHeaders.AddressOf(message.Envelope.From), authservId);
+            TraceHeaders.AddressOf(message.Envelope.From), authservId)
+        {
+            IsPassedOn = await IsPassedOnAsync(message).ConfigureAwait(false),
+        };
         var report = await check.CheckAsync(facts, message.Octets, cancellationToken).ConfigureAwait(false);
         if (message.Invitation is { } invitation)
         {
@@ -51,6 +57,20 @@ internal sealed class OriginInspector(
             Fields = [FieldOf(report)],
             IsJunk = action == DmarcAction.Junk,
         };
+    }
+
+    /// <summary>All recipients must trust the client, or else one tenant's trust would apply to another.</summary>
+    private async ValueTask<bool> IsPassedOnAsync(ArrivedMessage message)
+    {
+        foreach (var to in message.Envelope.Recipients)
+        {
+            if (!await directory.TrustsAsync(message.Client.Address, to.Path, to.Expansion).ConfigureAwait(false))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private static InspectionVerdict.Refuse Refusal(string authorDomain) => new(new SmtpReply(

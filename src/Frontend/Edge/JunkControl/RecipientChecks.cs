@@ -57,7 +57,8 @@ internal sealed class RecipientChecks(
             return Blocked;
         }
 
-        if (!asked.IsUnauthenticated || (!lists.IsOn && !greylist.IsOn))
+        if (!asked.IsUnauthenticated || (!lists.IsOn && !greylist.IsOn)
+            || await directory.TrustsAsync(client.Address, asked.To, asked.Verdict.Expansion))
         {
             return null;
         }
@@ -132,13 +133,14 @@ internal sealed class RecipientChecks(
 
     /// <summary>
     /// Verifies a recipient whose only copy goes to a relay host. Our own users' mail is also accepted while the host
-    /// is down, because a bounce would reach its real sender.
+    /// is down, because a bounce would reach its real sender. A moving user is known to exist.
     /// </summary>
     private async ValueTask<SmtpReply?> CheckRelayAsync(RecipientQuestion asked)
     {
         if (asked.Verdict is not { Mailboxes.IsEmpty: true, Elsewhere: [{ IsForRelayDomain: true } target] }
             || await directory.FindHostedAsync(target.Queue.Domain, CancellationToken.None)
-                is not { Relay: not null } domain)
+                is not { Relay: not null } domain
+            || await directory.FindOwnerAsync(target.Address, CancellationToken.None) is { IsAtRelayHost: true })
         {
             return null;
         }

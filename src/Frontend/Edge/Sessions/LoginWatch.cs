@@ -102,7 +102,8 @@ internal sealed class LoginWatch : IDisposable
         var isValid = user.AppPassword is { } number
             ? account.AppPasswords.Any(device => device.Number == number)
             : login.Password?.IsSamePassword(current) ?? true;
-        if (!isValid || account.SwitchedOff.HasFlag(ProtocolSwitch.Of(login.Protocol)))
+        var protocol = ProtocolSwitch.Of(login.Protocol);
+        if (!isValid || account.SwitchedOff.HasFlag(protocol) || (account.IsClosed && protocol != UserSwitches.Smtp))
         {
             return ConnectionEndReason.LoginRevoked;
         }

@@ -120,6 +120,10 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             (answer, _why) = (refusal, ProtocolSwitch.IsOff);
         }
+        else if (ProtocolSwitch.IsClosed(answer, ProtocolSwitch.Of(protocol)))
+        {
+            answer = new SaslAnswer.Unavailable();
+        }
 
         return answer;
     }

@@ -1,0 +1,111 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Moves;
+
+/// <summary>Changes the state of users who move between servers. Like an import, it is the host's work.</summary>
+internal sealed class MoveOperations(
+    CallerDirectory lookup, IMailStore store, MoveStore moves, Spool spool, ClusterUpgrade upgrade)
+{
+    public const int UsersMax = 1000;
+
+    public Task<Outcome<MoveView>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeHost, address, cancel).RunAsync<MoveView>(async user =>
+        {
+            // The queue is read first, so that a message that is delivered meanwhile is counted at least once.
+            var queued = await moves.CountQueuedAsync(user.Id.Mailbox, cancel);
+            var folders = await store.Folders.ListAsync(user.Id.Mailbox, withCounts: true, cancel);
+            return new MoveView(
+                user.Address, MoveNames.Of(user.Move), queued,
+                [
+                    .. (folders?.Folders ?? []).Select(static row => new MovedFolderView(
+                        row.Name, row.SpecialUse, row.UidValidity.Value, row.Counts?.Messages ?? 0,
+                        row.Counts?.Octets ?? 0, (long)row.HighestModSeq.Value)),
+                ]);
+        });
+
+    public async Task<Outcome<MoveChangeView>> SetAsync(Caller caller, MoveRequest request, CancellationToken cancel)
+    {
+        var states = Array.FindAll(Enum.GetValues<MoveState>(), each => MoveNames.Of(each) == request.State);
+        var found = caller.Require(Permission.ChangeHost) ?? Check(request, states)
+            ?? await lookup.FindUsersAsync(caller, request.Users, cancel);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var (state, accepted, skipped) = (states[0], new List<AccountRecord>(), new List<UnchangedUser>());
+        var active = await moves.FilterActiveAsync([.. found.Value.Select(static user => user.Id.Value)], cancel);
+        var unrelayed = new HashSet<string>();
+        foreach (var name in found.Value.Select(static user => user.DomainName).Distinct())
+        {
+            if (await store.Directory.FindDomainAsync(name, cancel) is not { Relay: not null })
+            {
+                unrelayed.Add(name);
+            }
+        }
+
+        foreach (var user in found.Value)
+        {
+            var worksHere = user.Move == MoveState.Finished
+                || (user.Move == MoveState.None && active.Contains(user.Id.Value));
+            if (FindObstacle(user, state, worksHere && !request.Force, unrelayed) is { } obstacle)
+            {
+                skipped.Add(new(user.Address, obstacle));
+            }
+            else
+            {
+                accepted.Add(user);
+            }
+        }
+
+        await ChangeAsync(caller, accepted.FindAll(user => user.Move != state), state, cancel);
+        foreach (var name in unrelayed.Where(name => state == MoveState.Moving && accepted.Count > 0))
+        {
+            caller.Warn($"{name} has no relay host, so mail for its moving users waits here, for at most 5 days.");
+        }
+
+        return new MoveChangeView(accepted.ConvertAll(static user => user.Address), skipped);
+    }
+
+    private static string? FindObstacle(
+        AccountRecord user, MoveState state, bool worksHere, HashSet<string> unrelayed) => state switch
+    {
+        MoveState.Moving or MoveState.Held when worksHere =>
+            "The user already works on this server. Force the change to close the mailbox.",
+        MoveState.Finished when user.Move == MoveState.None => "The user is not moving.",
+        MoveState.Away when unrelayed.Contains(user.DomainName) =>
+            $"{user.DomainName} has no relay host that could take the user's mail.",
+        _ => null,
+    };
+
+    private Refusal? Check(MoveRequest request, MoveState[] states) =>
+        states is not [var state] ? Refusal.Invalid("The state", "Use moving, held, finished, away or none.")
+        : request.Users.Count > UsersMax ? Refusal.Invalid("The list of users", $"Send at most {UsersMax} at a time.")
+        : state is MoveState.None or MoveState.Finished || upgrade.IsComplete ? null
+        : Refusal.Conflict("The cluster is being upgraded", "Older nodes would ignore the state. Upgrade all nodes.");
+
+    private async Task ChangeAsync(Caller caller, List<AccountRecord> users, MoveState state, CancellationToken cancel)
+    {
+        if (users is not [var first, ..])
+        {
+            return;
+        }
+
+        using (var audit = caller.Audit("user.move", first).Set("move", MoveNames.Of(first.Move), MoveNames.Of(state)))
+        {
+            foreach (var user in users.Skip(1))
+            {
+                audit.Add("user.move", user.Tenant, user.Address, user.Id)
+                    .Set("move", MoveNames.Of(user.Move), MoveNames.Of(state));
+            }
+
+            await moves.SetAsync(users, state, cancel);
+        }
+
+        spool.Wake([.. users.Select(static user => user.Id.Mailbox)]);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Stores each user's <see cref="MoveState"/>. Logins and routing read it with the cached account.</summary>
+internal sealed class MoveStore : IDisposable
+{
+    private const string Held = "FROM user_move WHERE state IN (1, 2)";
+
+    private const string Set = "INSERT INTO user_move (mailbox, state) SELECT id, $2 FROM account WHERE id = ANY ($1) "
+        + "ON CONFLICT (mailbox) DO UPDATE SET state = excluded.state";
+
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
+
+    private readonly ISqlEngine _engine;
+    private readonly OwnerCache _held;
+
+    public MoveStore(ISqlEngine engine, TimeProvider time)
+    {
+        _engine = engine;
+        _held = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        HeldMailboxes = new(_held);
+        engine.LimitsChanged += _held.Clear;
+    }
+
+    public HeldMailboxes HeldMailboxes { get; }
+
+    public Task SetAsync(IReadOnlyList<AccountRecord> users, MoveState state, CancellationToken cancellationToken)
+    {
+        long[] ids = [.. users.Select(static user => user.Id.Value)];
+        var domain = users.All(user => user.Domain == users[0].Domain) ? users[0].DomainName : "";
+        return _engine.ChangeAsync(
+            session => state == MoveState.None
+                ? session.RunAsync("DELETE FROM user_move WHERE mailbox = ANY ($1)", ids)
+                : session.RunAsync(Set, ids, (long)state),
+            _ => new ChangeNotice(domain, Limits: true), cancellationToken);
+    }
+
+    /// <summary>Returns the ids of those users who have logged in on this server.</summary>
+    public ValueTask<ImmutableArray<long>> FilterActiveAsync(long[] users, CancellationToken cancellationToken) =>
+        _engine.ReadAsync(
+            session => session.NumbersAsync("SELECT account FROM last_login WHERE account = ANY ($1)", users),
+            cancellationToken);
+
+    /// <summary>Counts the copies in the spool that will still be delivered to the mailbox.</summary>
+    public async ValueTask<long> CountQueuedAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        await _engine.ReadAsync(
+            session => session.NumberAsync(
+                "SELECT count(*) FROM spool WHERE local = TRUE AND shard = $1 AND mailbox = $2 "
+                + "AND next_attempt < 253402300799999", (long)mailbox.Shard, mailbox.Value),
+            cancellationToken).ConfigureAwait(false) ?? 0;
+
+    /// <summary>Counts the users whose mail goes to the domain's relay hosts.</summary>
+    public async ValueTask<long> CountRelayedAsync(DomainId domain, CancellationToken cancellationToken) =>
+        await _engine.ReadAsync(
+            session => session.NumberAsync(
+                "SELECT count(*) FROM account a JOIN user_move m ON m.mailbox = a.id "
+                + "WHERE a.domain = $1 AND m.state IN (1, 4)", domain.Value),
+            cancellationToken).ConfigureAwait(false) ?? 0;
+
+    public void Dispose() => _engine.LimitsChanged -= _held.Clear;
+
+    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
+        static session => session.NumberAsync($"SELECT max(mailbox) {Held}"), CancellationToken.None)
+        .ConfigureAwait(false) is not null;
+
+    private ValueTask<ImmutableArray<long>> FilterAsync(long[] mailboxes) => _engine.ReadAsync(
+        session => session.NumbersAsync($"SELECT mailbox {Held} AND mailbox = ANY ($1)", mailboxes),
+        CancellationToken.None);
+}
