@@ -18,6 +18,7 @@ using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote;
 using MailCluster.Remote.Dns;
+using MailCluster.Remote.OAuth;
 using MailCluster.Remote.Policy;
 using MailCluster.Remote.RelayDomains;
 using MailCluster.Remote.Routing;
@@ -182,8 +183,9 @@ internal static class RemoteMail
 
     private static Route RouteOf(RemoteRouteOptions route, IReadOnlyDictionary<string, TenantId> tenants)
     {
-        var login = route.User is { } user
-            ? new RemoteLogin(user, File.ReadAllText(route.PasswordFile!).TrimEnd('\r', '\n')) : null;
+        var login = route.User is not { } user ? null
+            : TokensOf(route) is { } tokens ? new RemoteLogin(user, "") { Tokens = tokens }
+            : new RemoteLogin(user, File.ReadAllText(route.PasswordFile!).TrimEnd('\r', '\n'));
         return new(
             DomainName.ToAscii(route.Domain),
             route.Tenant is { } tenant ? tenants[tenant] : null,
@@ -192,6 +194,20 @@ internal static class RemoteMail
                     host.Host, host.Port, DemandOf(route.Tls, host.Host), host.Port == RemoteRouteOptions.TlsPort,
                     login)),
             ]);
+    }
+
+    /// <summary>Reads the route's OAuth file. Returns null if it has none.</summary>
+    public static OAuthTokens? TokensOf(RemoteRouteOptions route)
+    {
+        try
+        {
+            return route.OAuthFile is not { } file ? null
+                : new(OAuthClient.Read(file, OAuthService.Smtp), route.User!, TimeProvider.System);
+        }
+        catch (OAuthException fault)
+        {
+            throw new ConfigurationFaultException([new("MailCluster:Outbound:Routes:OAuthFile", null, fault.Message)]);
+        }
     }
 
     private static TlsDemand? DemandOf(RouteTls tls, string host) => tls switch

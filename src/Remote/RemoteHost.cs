@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Outbound;
 using MailCluster.Remote.Dns;
+using MailCluster.Remote.OAuth;
 using MailCluster.Shared;
 
 namespace MailCluster.Remote;
@@ -47,7 +48,11 @@ public abstract record TlsDemand
 
 /// <summary>The credentials for SMTP AUTH at a remote server.</summary>
 /// <param name="Mechanism">The SASL mechanism, or null to use the best one that both sides support.</param>
-public sealed record RemoteLogin(string User, string Password, string? Mechanism = null);
+public sealed record RemoteLogin(string User, string Password, string? Mechanism = null)
+{
+    /// <summary>If set, the login uses OAuth, and an access token takes the place of the password.</summary>
+    internal IAccessTokens? Tokens { get; init; }
+}
 
 /// <summary>A remote server that accepts mail for a domain.</summary>
 /// <param name="Name">A host name with A-labels, or an address literal.</param>

@@ -21,6 +21,11 @@ internal static class CheckConfigCommand
         {
             var file = arguments.GetValue(config) ?? AdminTarget.ConfigurationOf(null);
             var loaded = ConfigurationLoader.Load(file);
+            foreach (var route in loaded.Options.Outbound.Routes)
+            {
+                _ = RemoteMail.TokensOf(route);
+            }
+
             terminal.Line(file is null ? "Defaults and environment: valid." : $"{file}: valid.");
             foreach (var (key, name, endpoints) in loaded.Options.Listeners)
             {

@@ -31,6 +31,8 @@ public sealed record RemoteRouteOptions(
 
     private const int SmtpPort = 25;
 
+    public string? OAuthFile { get; init; }
+
     internal static RemoteRouteOptions Read(OptionReader reader)
     {
         var hosts = ImmutableArray.CreateBuilder<(string, int)>();
@@ -69,8 +71,17 @@ public sealed record RemoteRouteOptions(
                 "The user name for SMTP AUTH at these hosts. If null, the node does not authenticate."),
             reader.OptionalText("PasswordFile",
                 "A file with the password of User on one line. Only the account that runs the node should be able to "
-                + "read it."));
-        if (route.User is null != route.PasswordFile is null)
+                + "read it."))
+        {
+            OAuthFile = reader.OptionalText("OAuthFile",
+                "A JSON file with an OAuth client, which User logs in with instead of a password. Microsoft 365 and "
+                + "Gmail need it. Only the account that runs the node should be able to read it."),
+        };
+        if (route is { OAuthFile: not null } and ({ User: null } or { PasswordFile: not null }))
+        {
+            reader.Fault("OAuthFile", "OAuthFile needs User, and cannot be combined with PasswordFile");
+        }
+        else if (route.OAuthFile is null && route.User is null != route.PasswordFile is null)
         {
             reader.Fault("PasswordFile", "User and PasswordFile must be set together");
         }

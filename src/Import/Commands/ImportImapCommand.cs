@@ -12,6 +12,7 @@ internal sealed class ImportImapCommand
 
     private readonly Terminal _terminal;
     private readonly ImportOptions _common;
+    private readonly ImapAccessOptions _access;
 
     private readonly Option<string> _from = new("--from")
     {
@@ -53,6 +54,7 @@ internal sealed class ImportImapCommand
         command.Add(_passwordFile);
         command.Add(_sieveFrom);
         command.Add(_insecure);
+        _access = new ImapAccessOptions(terminal, command);
         _common = new ImportOptions(command, isOneMailbox: false);
         command.Validators.Add(result =>
         {
@@ -68,7 +70,8 @@ internal sealed class ImportImapCommand
         var command = new Command("imap", "Imports accounts from a running IMAP server, with folders, flags and subscriptions");
         command.SetExamples(
             "import imap --from mail.old.test --user ann --mailbox ann@example.test",
-            "import imap --from mail.old.test --list accounts.csv --dry-run");
+            "import imap --from mail.old.test --list accounts.csv --dry-run",
+            "import imap --from outlook.office365.com --list accounts.csv --oauth-file microsoft.json");
         command.SetAction(new ImportImapCommand(terminal, command).RunAsync);
         return command;
     }
@@ -78,7 +81,11 @@ internal sealed class ImportImapCommand
         var from = arguments.GetRequiredValue(_from);
         var server = ImapServer.Parse(from, !arguments.GetValue(_insecure))
             ?? throw new CommandException(ExitCode.Usage, $"--from: {from} is neither HOST nor HOST:PORT.");
-        _ = SieveServerOf(arguments);
+        if (SieveServerOf(arguments) is not null && _access.UsesOAuth(arguments))
+        {
+            throw new CommandException(ExitCode.Usage, "--sieve-from needs a password, and cannot be used with OAuth.");
+        }
+
         using var client = _common.Target.Connect(arguments);
         if (_common.MailboxOf(arguments) is { } mailbox)
         {
@@ -151,7 +158,7 @@ internal sealed class ImportImapCommand
     {
         var report = await ImportCommand.ReportAsync(
             client, user.Mailbox, $"{user.User} at {server}", _common.IsDryRun(arguments), cancellationToken);
-        using var account = new ImapAccount(server, user.User, password, TimeProvider.System);
+        using var account = _access.Open(arguments, server, user.User, password);
         List<string> leftOut = [];
         var folders = await account.ListAsync(leftOut.Add, cancellationToken);
         report.OtherFolders = [.. leftOut.Distinct()];
@@ -186,6 +193,11 @@ internal sealed class ImportImapCommand
     /// <summary>Gets the password. It is never a command-line argument, which other local users could see.</summary>
     private string PasswordOf(ParseResult arguments, string whose)
     {
+        if (_access.UsesOAuth(arguments))
+        {
+            return "";
+        }
+
         if (arguments.GetValue(_passwordFile) is { } file)
         {
             try

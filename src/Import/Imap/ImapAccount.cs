@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Net.Sockets;
+using MailCluster.Remote.OAuth;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
 using MailKit.Net.Imap;
@@ -8,62 +10,71 @@ namespace MailCluster.Import.Imap;
 
 /// <summary>
 /// An account on the old IMAP server. Folders are opened read-only, so nothing changes there. If the connection breaks,
-/// the request is retried on a new connection for up to a minute.
+/// the request is retried on a new connection for up to a minute. If the server throttles it, it waits.
 /// </summary>
 internal sealed class ImapAccount(ImapServer server, string user, string password, TimeProvider time) : IDisposable
 {
     private const FolderAttributes Unreadable = FolderAttributes.NoSelect | FolderAttributes.NonExistent;
 
+    /// <summary>These folders only show the messages of other folders (RFC 6154 §2, RFC 8457 §3).</summary>
+    private const FolderAttributes Virtual = FolderAttributes.Flagged | FolderAttributes.Important;
+
+    private const string Resume = " Run the import again later; it resumes where it stopped.";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
+    private readonly ImapPacing _pacing = new(time);
     private ImapClient? _client;
     private bool _hasLoggedIn;
+    private bool _isGmail;
+    private string? _token;
+    private string? _refusedToken;
+
+    /// <summary>If set, the login uses OAuth instead of the password.</summary>
+    public IAccessTokens? Tokens { get; init; }
+
+    public ImapLimits Limits { get; init; } = new();
+
+    /// <summary>Stores a Gmail message once for each of its labels.</summary>
+    public bool CopiesLabels { get; init; }
 
     public string User => user;
 
     public TimeProvider Time => time;
 
-    public void Dispose() => _client?.Dispose();
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _pacing.Dispose();
+    }
 
     /// <summary>Lists the user's personal folders, with the inbox first.</summary>
     /// <param name="leftOut">Receives the names of skipped folders: virtual ones, and other people's.</param>
     /// <exception cref="SourceFault">The server is unreachable or refuses the login.</exception>
-    public Task<IReadOnlyList<SourceFolder>> ListAsync(Action<string> leftOut, CancellationToken cancellationToken) =>
-        AskAsync<IReadOnlyList<SourceFolder>>(
-            async client =>
-            {
-                var space = client.PersonalNamespaces.FirstOrDefault() ?? new FolderNamespace('/', "");
-                var subscribed = (await client.GetFoldersAsync(space, true, cancellationToken))
-                    .Select(static folder => folder.FullName).ToHashSet(StringComparer.Ordinal);
-                var folders = new List<(SourceFolder, bool, bool)>();
-                foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
-                    .Prepend(client.Inbox!).DistinctBy(static folder => folder.FullName)
-                    .OrderBy(folder => folder != client.Inbox)
-                    .ThenBy(static folder => folder.FullName, StringComparer.Ordinal))
-                {
-                    if (folder != client.Inbox && ForeignNamespaceOf(client, folder, space) is { } foreign)
-                    {
-                        leftOut($"{foreign.Path} (public folders, or those of other users)");
-                    }
-                    else if ((folder.Attributes & FolderAttributes.Flagged) != 0)
-                    {
-                        leftOut($"{folder.FullName} (a virtual folder)");
-                    }
-                    else if ((folder.Attributes & Unreadable) == 0)
-                    {
-                        var name = folder == client.Inbox ? FolderName.Inbox : NameOf(folder, space);
-                        var (declared, count) = (UseOf(folder.Attributes), await CountAsync(folder, cancellationToken));
-                        var source = new SourceFolder(
-                            name, declared ?? SourceFolder.UseOf(name), subscribed.Contains(folder.FullName),
-                            new ImapFolderSource(this, folder.FullName, count));
-                        folders.Add((source, declared is not null, count > 0));
-                    }
-                }
+    public async Task<IReadOnlyList<SourceFolder>> ListAsync(
+        Action<string> leftOut, CancellationToken cancellationToken)
+    {
+        var listed = await AskAsync(client => ReadListAsync(client, leftOut, cancellationToken), cancellationToken);
+        var gmail = !_isGmail ? null : await GmailLabels.ReadAsync(
+            this, listed.Select(static folder => (folder.Path, folder.Attributes)), cancellationToken);
+        if (_isGmail && !listed.Exists(static folder => folder.Attributes.HasFlag(FolderAttributes.All)))
+        {
+            leftOut("All Mail (hidden from IMAP in Gmail's settings, so archived mail without a label is missing)");
+        }
 
-                return SourceFolder.WithBestUses(folders);
-            },
-            cancellationToken);
+        return SourceFolder.WithBestUses([.. listed.Select(folder =>
+        {
+            var name = gmail is null ? folder.Name
+                : GmailLabels.NameOf(folder.Name, folder.Attributes, listed.Select(static other => other.Name));
+            var labels = CopiesLabels && !folder.Attributes.HasFlag(FolderAttributes.All) ? null : gmail;
+            var (declared, count) = (UseOf(folder.Attributes), labels?.CountOf(folder.Path) ?? folder.Count);
+            var messages = new ImapFolderSource(this, folder.Path, count) { Labels = labels };
+            return (
+                new SourceFolder(name, declared ?? SourceFolder.UseOf(name), folder.IsSubscribed, messages),
+                declared is not null, count > 0);
+        })]);
+    }
 
     /// <summary>Opens a folder and runs a read operation on it. The operation is repeated after a reconnect.</summary>
     /// <exception cref="SourceFault">The same conditions as for <see cref="ListAsync"/>.</exception>
@@ -113,7 +124,8 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     }
 
     private static bool IsRefusal(Exception fault) =>
-        fault is CommandException or FolderNotFoundException or FolderNotOpenException;
+        fault is CommandException or FolderNotFoundException or FolderNotOpenException
+            && !ImapPacing.IsTemporary(fault);
 
     private static string NameOf(IMailFolder folder, FolderNamespace space)
     {
@@ -135,46 +147,123 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         : (attributes & FolderAttributes.Drafts) != 0 ? "\\Drafts"
         : (attributes & FolderAttributes.Trash) != 0 ? "\\Trash"
         : (attributes & FolderAttributes.Junk) != 0 ? "\\Junk"
-        : (attributes & FolderAttributes.Archive) != 0 ? "\\Archive" : null;
+        : (attributes & (FolderAttributes.Archive | FolderAttributes.All)) != 0 ? "\\Archive" : null;
 
     private static bool IsOfConnection(Exception fault) =>
         fault is IOException or SocketException or TimeoutException or ProtocolException or ServiceNotConnectedException
             or ServiceNotAuthenticatedException;
 
+    private async Task<List<Listed>> ReadListAsync(
+        ImapClient client, Action<string> leftOut, CancellationToken cancellationToken)
+    {
+        var space = client.PersonalNamespaces.FirstOrDefault() ?? new FolderNamespace('/', "");
+        var subscribed = (await client.GetFoldersAsync(space, true, cancellationToken))
+            .Select(static folder => folder.FullName).ToHashSet(StringComparer.Ordinal);
+        List<Listed> folders = [];
+        foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
+            .Prepend(client.Inbox!).DistinctBy(static folder => folder.FullName)
+            .OrderBy(folder => folder != client.Inbox).ThenBy(static folder => folder.FullName, StringComparer.Ordinal))
+        {
+            var isInbox = folder == client.Inbox;
+            if (!isInbox && ForeignNamespaceOf(client, folder, space) is { } foreign)
+            {
+                leftOut($"{foreign.Path} (public folders, or those of other users)");
+            }
+            else if ((folder.Attributes & (_isGmail ? Virtual : Virtual | FolderAttributes.All)) != 0)
+            {
+                leftOut($"{folder.FullName} (a virtual folder)");
+            }
+            else if ((folder.Attributes & Unreadable) == 0)
+            {
+                folders.Add(new(
+                    folder.FullName, isInbox ? FolderName.Inbox : NameOf(folder, space),
+                    folder.Attributes | (isInbox ? FolderAttributes.Inbox : 0), subscribed.Contains(folder.FullName),
+                    await CountAsync(folder, cancellationToken)));
+            }
+        }
+
+        return folders;
+    }
+
     private async Task<T> AskAsync<T>(Func<ImapClient, Task<T>> ask, CancellationToken cancellationToken)
     {
-        var wait = TimeSpan.FromMilliseconds(100);
-        for (var since = time.GetTimestamp(); ;)
+        var (wait, waited, waits) = (TimeSpan.FromMilliseconds(100), TimeSpan.Zero, 0);
+        if (_pacing.DelayFor(Limits.DailyBytes ?? (_isGmail ? ImapLimits.GmailDailyBytes : 0)) is { } rest)
+        {
+            await PauseAsync(rest, rest, "The daily download limit is reached.", cancellationToken);
+        }
+
+        for (long? since = null; ;)
         {
             try
             {
                 return await ask(await ConnectAsync(cancellationToken));
             }
-            catch (Exception fault) when (_hasLoggedIn && time.GetElapsedTime(since) < Timeout
-                && (IsOfConnection(fault) || fault is AuthenticationException))
+            catch (Exception fault) when (ImapPacing.DelayAfter(fault, waits) is { } delay)
             {
-                // Login failures are retried too: a restarting server may accept connections before logins work.
-                _client?.Dispose();
-                _client = null;
+                (waited, waits, since) = (waited + delay, waits + 1, null);
+                await PauseAsync(delay, waited, fault.Message + ImapPacing.HintFor(fault), cancellationToken);
+                continue;
+            }
+            catch (Exception fault) when (MayRetry(fault, since))
+            {
+                since ??= time.GetTimestamp();
+                _refusedToken = fault is AuthenticationException || ImapPacing.IsTokenExpired(fault) ? _token : null;
+                Disconnect();
             }
             catch (AuthenticationException fault)
             {
-                throw new SourceFault($"{server} refused the login of {user}: {fault.Message}");
+                throw new SourceFault(
+                    $"{server} refused the login of {user}: {fault.Message}{ImapPacing.HintFor(fault)}");
+            }
+            catch (OAuthException fault)
+            {
+                throw new SourceFault($"There is no access token for {user}: {fault.Message}");
             }
             catch (SslHandshakeException)
             {
                 throw new SourceFault(
                     $"The certificate of {server} cannot be verified, or that port does not use TLS. Use --insecure to accept any certificate.");
             }
-            catch (Exception fault) when (IsOfConnection(fault) || IsRefusal(fault))
+            catch (Exception fault) when (IsOfConnection(fault) || IsRefusal(fault) || ImapPacing.IsTemporary(fault))
             {
                 throw new SourceFault(
-                    $"{server} cannot be read: {fault.Message}{(_hasLoggedIn ? " Run the import again later; it resumes where it stopped." : "")}");
+                    $"{server} cannot be read: {fault.Message}{ImapPacing.HintFor(fault)}{(_hasLoggedIn ? Resume : "")}");
             }
 
             await Task.Delay(wait, time, cancellationToken);
             wait = wait * 2 < WaitMax ? wait * 2 : WaitMax;
         }
+    }
+
+    /// <summary>
+    /// Login failures are retried too: a restarting server may accept connections before logins work.
+    /// </summary>
+    /// <param name="since">The time of the request's first failure, or null if this is the first.</param>
+    private bool MayRetry(Exception fault, long? since) =>
+        (since is not { } first || time.GetElapsedTime(first) < Timeout)
+        && (fault is OAuthException { IsTemporary: true } || (_hasLoggedIn && ImapPacing.DelayAfter(fault, 0) is null
+            && (IsOfConnection(fault) || fault is AuthenticationException || ImapPacing.IsTokenExpired(fault))));
+
+    /// <param name="total">All waits for this request, including this one.</param>
+    private async Task PauseAsync(TimeSpan delay, TimeSpan total, string reason, CancellationToken cancellationToken)
+    {
+        Disconnect();
+        var text = string.Concat($"{user} at {server} is throttled: {reason}".Where(static c => !char.IsControl(c)));
+        if (total > Limits.WaitMax)
+        {
+            throw new SourceFault(text + Resume);
+        }
+
+        Limits.Notify?.Invoke(string.Create(
+            CultureInfo.InvariantCulture, $"{text} Waiting until {time.GetUtcNow() + delay:yyyy-MM-dd HH:mm:ss} UTC."));
+        await Task.Delay(delay, time, cancellationToken);
+    }
+
+    private void Disconnect()
+    {
+        _client?.Dispose();
+        _client = null;
     }
 
     private async Task<ImapClient> ConnectAsync(CancellationToken cancellationToken)
@@ -184,8 +273,9 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             return _client;
         }
 
-        _client?.Dispose();
-        _client = new ImapClient { CheckCertificateRevocation = false };
+        Disconnect();
+        _token = Tokens is null ? null : await Tokens.GetAsync(_refusedToken, cancellationToken);
+        _client = new ImapClient(_pacing) { CheckCertificateRevocation = false };
         if (!server.IsChecked)
         {
 #pragma warning disable CA5359 // requested with --insecure, for old servers whose certificates cannot be verified
@@ -194,7 +284,9 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         }
 
         await _client.ConnectAsync(server.Host, server.Port, server.Security, cancellationToken);
-        await _client.AuthenticateAsync(user, password, cancellationToken);
+        await (_token is null ? _client.AuthenticateAsync(user, password, cancellationToken)
+            : _client.AuthenticateAsync(MechanismFor(_client, _token), cancellationToken));
+        _isGmail = _client.Capabilities.HasFlag(ImapCapabilities.GMailExt1);
         if (_client.Capabilities.HasFlag(ImapCapabilities.UTF8Accept))
         {
             // Otherwise the server may downgrade UTF-8 headers and lose some of their content.
@@ -204,4 +296,13 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         _hasLoggedIn = true;
         return _client;
     }
+
+    /// <summary>XOAUTH2 comes first, because both Microsoft 365 and Gmail have it.</summary>
+    private SaslMechanism MechanismFor(ImapClient client, string token) =>
+        client.AuthenticationMechanisms.Contains("XOAUTH2") ? new SaslMechanismOAuth2(user, token)
+        : client.AuthenticationMechanisms.Contains("OAUTHBEARER") ? new SaslMechanismOAuthBearer(user, token)
+        : throw new SourceFault($"{server} offers neither XOAUTH2 nor OAUTHBEARER. Log in with a password.");
+
+    /// <summary>A readable folder on the old server.</summary>
+    private sealed record Listed(string Path, string Name, FolderAttributes Attributes, bool IsSubscribed, int Count);
 }

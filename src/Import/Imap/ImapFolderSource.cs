@@ -24,6 +24,9 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     private IReadOnlyList<IMessageSummary> _messages = [];
     private uint _uidValidity;
 
+    /// <summary>On Gmail, selects the messages that belong to this folder.</summary>
+    public GmailLabels? Labels { get; init; }
+
     public long Total => count;
 
     public uint UidValidity { get; private set; }
@@ -34,13 +37,14 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     public async Task OpenAsync(CancellationToken cancellationToken)
     {
+        var items = Labels is null ? Items : Items | MessageSummaryItems.GMailMessageId;
         var (uidValidity, messages) = await account.ReadAsync(
             path,
             async folder => (folder.UidValidity, folder.Count == 0 ? []
-                : await folder.FetchAsync(0, -1, new FetchRequest(Items), cancellationToken)),
+                : await folder.FetchAsync(0, -1, new FetchRequest(items), cancellationToken)),
             cancellationToken);
         _uidValidity = uidValidity;
-        _messages = [.. messages.Where(static message => message.UniqueId.Id > 0)
+        _messages = [.. messages.Where(message => message.UniqueId.Id > 0 && Labels?.Belongs(message, path) != false)
             .DistinctBy(static message => message.UniqueId.Id).OrderBy(static message => message.UniqueId.Id)];
         UidValidity = _messages.Count > 0 && _messages[^1].UniqueId.Id > ForeignUid.Most ? 0 : _uidValidity;
     }
@@ -51,7 +55,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         {
             var message = _messages[index];
             var uid = message.UniqueId.Id;
-            string[] keywords = [.. message.Keywords ?? Enumerable.Empty<string>()];
+            string[] keywords =
+                [.. message.Keywords ?? Enumerable.Empty<string>(), .. Labels?.KeywordsOf(message) ?? []];
             yield return new SourceMessage(
                 $"{path}, UID {uid}",
                 SourceKey.Of("imap", $"{account.User}\n{path}\n{_uidValidity}\n{uid}"),
@@ -113,14 +118,14 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 },
                 cancellationToken);
         }
-        catch (ImapCommandException) when (uids.Count > 1)
+        catch (ImapCommandException fault) when (uids.Count > 1 && !ImapPacing.IsTemporary(fault))
         {
             foreach (var uid in uids.Where(uid => !_fetched.ContainsKey(uid.Id)))
             {
                 await FetchSmallAsync(folder, [uid], cancellationToken);
             }
         }
-        catch (ImapCommandException)
+        catch (ImapCommandException fault) when (!ImapPacing.IsTemporary(fault))
         {
             // The server lists this message but cannot return it. It is reported as skipped later.
         }
@@ -172,7 +177,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                     await using var piece = await folder.GetStreamAsync(uid, from, octets, cancellationToken);
                     await take(piece);
                 }
-                catch (Exception fault) when (fault is MessageNotFoundException or ImapCommandException)
+                catch (Exception fault) when (fault is MessageNotFoundException or ImapCommandException
+                    && !ImapPacing.IsTemporary(fault))
                 {
                     isGiven = false;
                 }

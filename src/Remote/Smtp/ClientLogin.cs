@@ -25,6 +25,8 @@ internal sealed class ClientLogin
     private static readonly string[] InOrder =
         ["SCRAM-SHA-512", "SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN", "LOGIN", "NTLM", "CRAM-MD5"];
 
+    private static readonly string[] WithToken = ["XOAUTH2", "OAUTHBEARER"];
+
     private static readonly HostFault NoMechanism = new(
         HostFailure.Login, new HostReply(0, "4.7.4", "The remote server offers no usable AUTH mechanism"));
 
@@ -34,11 +36,21 @@ internal sealed class ClientLogin
     private readonly SaslMechanism _mechanism;
     private readonly string? _first;
     private int _challenges;
+    private bool _isFirstSent;
 
     private ClientLogin(string name, RemoteLogin login)
     {
         _mechanism = SaslMechanism.Create(name, Encoding.UTF8, new NetworkCredential(login.User, login.Password))
             ?? throw new UnreachableException();
+        if (name == "OAUTHBEARER")
+        {
+            // MailKit would add a host and a port, which it knows only on its own connections (RFC 7628 §3.1).
+            var user = login.User.Replace("=", "=3D", StringComparison.Ordinal)
+                .Replace(",", "=2C", StringComparison.Ordinal);
+            _first = Convert.ToBase64String(
+                Encoding.UTF8.GetBytes($"n,a={user},\u0001auth=Bearer {login.Password}\u0001\u0001"));
+            return;
+        }
 
         // In [MS-OXSMTP] 4, NTLM's first message follows the server's "334 NTLM supported" and is not part of AUTH.
         _first = _mechanism.SupportsInitialResponse && name != "NTLM" ? _mechanism.Challenge(null) : null;
@@ -50,8 +62,9 @@ internal sealed class ClientLogin
         out ClientLogin? begun)
     {
         begun = null;
-        var name = InOrder.FirstOrDefault(name =>
-            host.Mechanisms.Contains(name) && (mayShowPassword || name is not ("PLAIN" or "LOGIN"))
+        var name = (login.Tokens is null ? InOrder : WithToken).FirstOrDefault(name =>
+            host.Mechanisms.Contains(name)
+            && (mayShowPassword || (login.Tokens is null && name is not ("PLAIN" or "LOGIN")))
             && (login.Mechanism is null || name.Equals(login.Mechanism, StringComparison.OrdinalIgnoreCase)));
         if (name is null)
         {
@@ -61,6 +74,7 @@ internal sealed class ClientLogin
         begun = new ClientLogin(name, login);
         var command = $"AUTH {name}";
         var isShort = begun._first is { } first && command.Length + first.Length + 3 <= CommandOctetsMax;
+        begun._isFirstSent = isShort;
         Write(output, !isShort ? command : $"{command} {(begun._first is "" ? "=" : begun._first)}");
         return null;
     }
@@ -104,6 +118,12 @@ internal sealed class ClientLogin
         if (isSupported && !challenge.StartsWith($"{_mechanism.MechanismName} ", StringComparison.OrdinalIgnoreCase))
         {
             return null;
+        }
+
+        // After a token, a challenge describes the error. The reply to it only ends the exchange (RFC 7628 §3.2.3).
+        if (WithToken.Contains(_mechanism.MechanismName))
+        {
+            return _challenges == 1 && !_isFirstSent ? _first : _mechanism.MechanismName == "XOAUTH2" ? "" : "AQ==";
         }
 
         if (_challenges == 1 && _first is not null && (isSupported || challenge.Length == 0))

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using MailCluster.Actors.Sending;
+using MailCluster.Remote.OAuth;
 using MailCluster.Shared.Smtp.Client;
 
 namespace MailCluster.Remote.Smtp;
@@ -22,9 +23,36 @@ internal sealed class ConnectionOpener(
     private readonly HashSet<string> _ownNames =
         new([.. options.OwnNames, options.HostName], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Opens a connection. If opportunistic TLS fails, it reconnects in plaintext (RFC 7435 §3).</summary>
+    /// <summary>Opens a connection. If the host refuses an access token, it tries once more with a new one.</summary>
     /// <exception cref="OperationCanceledException">The transfer was cancelled.</exception>
     public async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> OpenAsync(
+        RemoteHost host, HostKey key, IPAddress address, CancellationToken cancellationToken)
+    {
+        if (host.Login is not { Tokens: { } tokens } login)
+        {
+            return await OpenOnceAsync(host, key, address, cancellationToken).ConfigureAwait(false);
+        }
+
+        try
+        {
+            var token = await tokens.GetAsync(null, cancellationToken).ConfigureAwait(false);
+            var opened = await OpenWithAsync(token).ConfigureAwait(false);
+            return opened.Fault is not { Reason: HostFailure.Login, Reply.Code: 535 } ? opened
+                : await OpenWithAsync(await tokens.GetAsync(token, cancellationToken).ConfigureAwait(false))
+                    .ConfigureAwait(false);
+        }
+        catch (OAuthException fault)
+        {
+            metrics.Failed(HostFailure.Login);
+            return (null, new HostFault(HostFailure.Login, new HostReply(0, "4.7.0", fault.Message)));
+        }
+
+        ValueTask<(RemoteConnection? Connection, HostFault? Fault)> OpenWithAsync(string token) =>
+            OpenOnceAsync(host with { Login = login with { Password = token } }, key, address, cancellationToken);
+    }
+
+    /// <summary>If opportunistic TLS fails, this reconnects in plaintext (RFC 7435 §3).</summary>
+    private async ValueTask<(RemoteConnection? Connection, HostFault? Fault)> OpenOnceAsync(
         RemoteHost host, HostKey key, IPAddress address, CancellationToken cancellationToken)
     {
         var source = key.Pool is null ? null : NextSource(key.Pool, address.AddressFamily);

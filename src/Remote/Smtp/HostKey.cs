@@ -16,6 +16,8 @@ internal readonly struct HostKey(RemoteHost host, TlsDemand tls) : IEquatable<Ho
 
     public TlsDemand Tls { get; } = tls;
 
+    public bool UsesOAuth => _login?.Tokens is not null;
+
     /// <summary>The addresses to connect from, all of which this node has. Null for its default address.</summary>
     public SourcePool? Pool { get; init; }
 

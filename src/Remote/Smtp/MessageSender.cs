@@ -397,8 +397,8 @@ internal sealed class MessageSender(
                 answers[i].Fate switch
                 {
                     ClientFate.Taken => RecipientFate.Taken,
-                    ClientFate.Refused when !TlsRefusal.IsTemporary(connection, answers[i].Reply) =>
-                        RecipientFate.Refused,
+                    ClientFate.Refused when !TlsRefusal.IsTemporary(connection, answers[i].Reply)
+                        && !AccountRefusal.IsTemporary(connection, answers[i].Reply) => RecipientFate.Refused,
                     _ => RecipientFate.Deferred,
                 },
                 HostFault.ReplyOf(answers[i].Reply));

@@ -52,6 +52,7 @@ internal static class ConfigurationCheck
     [
         ("Outbound.AuthorityFile", options.Outbound.AuthorityFile),
         .. options.Outbound.Routes.Select(static route => ("Outbound.Routes[].PasswordFile", route.PasswordFile)),
+        .. options.Outbound.Routes.Select(static route => ("Outbound.Routes[].OAuthFile", route.OAuthFile)),
         ("Accounts.NtlmUserFile", options.Accounts.NtlmUserFile),
         ("Accounts.KerberosKeytabFile", options.Accounts.KerberosKeytabFile),
         ("Cluster.CaFile", CertificateCheck.HasClusterTls(options) ? options.Cluster.CaFile : null),
