@@ -61,7 +61,21 @@ public sealed partial class PackageTests
         curl -sSk --ssl-reqd pop3://127.0.0.1:110/2 --user alice@example.org:secret
         kill $node
         wait $node
-        inside dpkg --purge mailcluster
+
+        # A user without a home queues mail while the node is down.
+        cp "$3" "$view/tmp/sendmail.deb"
+        others=$(inside dpkg-query -W -f '${Package} ${Provides}\n' | sed -n 's/ .*mail-transport-agent.*//p')
+        [ -z "$others" ] || inside dpkg --remove --force-depends $others
+        inside dpkg --install /tmp/sendmail.deb
+        printf 'Subject: from cron\n\nbody\n' | inside setpriv --reuid nobody --regid nogroup --clear-groups \
+          --no-new-privs /usr/sbin/sendmail alice@example.org
+        inside mailq
+        start
+        inside setpriv --reuid mailcluster-sendmail --regid mailcluster-sendmail --clear-groups /usr/sbin/sendmail -q
+        curl -sSk --ssl-reqd pop3://127.0.0.1:110/3 --user alice@example.org:secret
+        kill $node
+        wait $node
+        inside dpkg --purge --force-depends mailcluster-sendmail mailcluster
         """;
 
     private static readonly string Folder = Path.Combine(Programs.Root, "artifacts/packages");
@@ -129,10 +143,12 @@ public sealed partial class PackageTests
         string script = workplace.Write("install.sh", Day);
         ToolResult day = Tool.Try(
             "unshare", null, "--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-eu", script,
-            Made("mailcluster_*.deb"), Directory.CreateDirectory(workplace.File("view")).FullName);
+            Made("mailcluster_*.deb"), Directory.CreateDirectory(workplace.File("view")).FullName,
+            Made("mailcluster-sendmail_*.deb"));
         Assert.True(day.ExitCode == 0, day.Output);
         Assert.Contains("Subject: a package", day.Output, StringComparison.Ordinal);
         Assert.Contains("Subject: restored", day.Output, StringComparison.Ordinal);
+        Assert.Contains("Subject: from cron", day.Output, StringComparison.Ordinal);
         Assert.Contains("Mail is still in /var/lib/mailcluster", day.Output, StringComparison.Ordinal);
     }
 

@@ -3,6 +3,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
+using MailCluster.Frontend.Commands.Sendmail;
 using MailCluster.Actors;
 using MailCluster.Frontend.Options;
 using MailCluster.Import.Commands;
@@ -17,6 +18,11 @@ internal static class CommandLine
 
     public static async Task<int> RunAsync(string[] arguments, Terminal terminal)
     {
+        if (arguments is [SendmailCommand.Name, .. var words] and not [_, "--help" or "-h"])
+        {
+            return await SendmailCommand.RunAsync(words, terminal, TimeProvider.System);
+        }
+
         var unreadable = Array.FindIndex(arguments, Terminal.IsMisread);
         if (unreadable >= 0)
         {
@@ -87,6 +93,7 @@ internal static class CommandLine
             DoctorCommand.Make(terminal, TimeProvider.System),
             new AdminCommands(terminal),
             ImportCommand.Make(terminal),
+            SendmailCommand.Make(),
             BackupCommand.MakeBackup(terminal),
             BackupCommand.MakeRestore(terminal),
             StoreCommand.Make(terminal),

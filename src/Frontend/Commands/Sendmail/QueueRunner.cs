@@ -1,0 +1,224 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using MailCluster.Shared.Text;
+using MailKit;
+using MailKit.Net.Smtp;
+using MailKit.Security;
+using MimeKit;
+using MimeKit.Utils;
+
+namespace MailCluster.Frontend.Commands.Sendmail;
+
+/// <summary>
+/// Hands the queued messages of sendmail to a node by SMTP. A message stays until the node has accepted it.
+/// </summary>
+internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, TextWriter log, TimeProvider time)
+{
+    /// <summary>Room for the envelope and the added header fields.</summary>
+    public const int EnvelopeBytesMax = 1024 * 1024;
+
+    /// <summary>Every server accepts this many recipients (RFC 5321 §4.5.3.1.8).</summary>
+    private const int BatchSize = 100;
+
+    private const string Accepted = "250";
+
+    /// <summary>How long a message that the node defers or refuses is kept.</summary>
+    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(30);
+
+    /// <summary>Delivers new messages at once, and retries the others after each interval.</summary>
+    public async Task WatchAsync(TimeSpan interval, CancellationToken cancellationToken)
+    {
+        using var arrived = new SemaphoreSlim(0);
+        using var watcher = new FileSystemWatcher(queue.Incoming) { NotifyFilter = NotifyFilters.FileName };
+        watcher.Renamed += (_, _) => _ = arrived.CurrentCount == 0 ? arrived.Release() : 0;
+        watcher.EnableRaisingEvents = true;
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            _ = await RunAsync(interval, cancellationToken);
+            _ = await arrived.WaitAsync(interval, cancellationToken);
+        }
+    }
+
+    /// <summary>Returns false if the node cannot be reached, or if a message that was tried is still queued.</summary>
+    /// <param name="interval">
+    /// Skips messages that were tried within this time. Null also retries the refused ones.
+    /// </param>
+    public async Task<bool> RunAsync(TimeSpan? interval, CancellationToken cancellationToken)
+    {
+        using var held = queue.TryLock();
+        if (held is null)
+        {
+            Log("Another process is delivering the queue.");
+            return false;
+        }
+
+        using var client = new Client();
+        var (now, isEmpty) = (time.GetUtcNow().UtcDateTime, true);
+        try
+        {
+            foreach (var path in Directory.GetFiles(queue.Refused).Concat(Directory.GetFiles(queue.Incoming).Order()))
+            {
+                var isRefused = Path.GetDirectoryName(path) == queue.Refused;
+                if (!LocalQueue.IsMessage(path))
+                {
+                    RemoveIfOld(path, TimeSpan.FromDays(1));
+                }
+                else if (interval is not null && isRefused)
+                {
+                    RemoveIfOld(path, Lifetime);
+                }
+                else if (interval is null || now - queue.TriedAt(path) >= interval)
+                {
+                    isEmpty &= await DeliverAsync(client, path, cancellationToken);
+                }
+            }
+
+            await client.DisconnectAsync(quit: true, cancellationToken);
+            return isEmpty;
+        }
+        catch (Exception fault) when (fault is IOException or SocketException or ProtocolException or TimeoutException
+            or SmtpCommandException or SslHandshakeException or NotSupportedException or UnauthorizedAccessException)
+        {
+            Log($"Delivery to {settings.Server} is deferred: {fault.Message}");
+            return false;
+        }
+    }
+
+    private static string OneLine(string text) =>
+        string.Concat(text.Take(500).Select(static c => char.IsControl(c) ? ' ' : c));
+
+    private async Task<bool> DeliverAsync(Client client, string path, CancellationToken cancellationToken)
+    {
+        if (TryRead(path) is not var (message, user))
+        {
+            return false;
+        }
+
+        var (replies, isRetry) = (queue.RepliesOf(path), Path.GetDirectoryName(path) == queue.Refused);
+        foreach (var batch in message.Recipients.Where(one => replies.GetValueOrDefault(one) is null or ['4', ..]
+            || (isRetry && replies[one] != Accepted)).ToList().Chunk(BatchSize))
+        {
+            await ConnectAsync(client, cancellationToken);
+            foreach (var (recipient, reply) in await SendAsync(client, message, user, batch, cancellationToken))
+            {
+                replies[recipient] = OneLine(reply);
+                Log($"{Path.GetFileName(path)}: uid={user} from=<{message.Sender}> to=<{recipient}>: {reply}");
+            }
+
+            queue.Save(path, replies);
+        }
+
+        if (replies.Values.All(static reply => reply == Accepted))
+        {
+            queue.Remove(path);
+            return true;
+        }
+
+        var directory = replies.Values.Any(static reply => reply is ['4', ..]) ? queue.Incoming : queue.Refused;
+        var target = Path.Combine(directory, Path.GetFileName(path));
+        File.Move(path, target, overwrite: true);
+        RemoveIfOld(target, Lifetime);
+        return false;
+    }
+
+    /// <summary>A file that cannot be used must not stop the others.</summary>
+    private (LocalMessage, uint)? TryRead(string path)
+    {
+        try
+        {
+            var found = LocalQueue.Read(path, settings.MaxMessageSize + EnvelopeBytesMax);
+            if (found is null)
+            {
+                Log($"{Path.GetFileName(path)} is not a queue file, and is removed.");
+                queue.Remove(path);
+            }
+
+            return found;
+        }
+        catch (IOException fault)
+        {
+            Log($"{Path.GetFileName(path)} cannot be read, and stays in the queue: {fault.Message}");
+            queue.Save(path, queue.RepliesOf(path));
+            RemoveIfOld(path, Lifetime);
+            return null;
+        }
+    }
+
+    private async Task ConnectAsync(Client client, CancellationToken cancellationToken)
+    {
+        if (!client.IsConnected && HostAndPort.TryParse(settings.Server, out var host, out var port))
+        {
+            var isLocal = host == "localhost"
+                || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
+            await client.ConnectAsync(
+                host, port, isLocal ? SecureSocketOptions.None : SecureSocketOptions.StartTls, cancellationToken);
+        }
+    }
+
+    /// <summary>Returns the reply for each recipient.</summary>
+    private async Task<Dictionary<string, string>> SendAsync(
+        Client client, LocalMessage message, uint user, string[] recipients, CancellationToken cancellationToken)
+    {
+        var reply = Accepted;
+        client.Refusals.Clear();
+        try
+        {
+            var received = $"Received: by {settings.Domain} (MailCluster sendmail, from uid {user});\r\n"
+                + $" {DateUtils.FormatDate(time.GetUtcNow())}\r\n";
+            using var content = new MemoryStream([.. Encoding.UTF8.GetBytes(received), .. message.Content]);
+            using var mime = await MimeMessage.LoadAsync(content, cancellationToken);
+            var format = FormatOptions.Default.Clone();
+            format.International = !Ascii.IsValid(message.Sender + string.Concat(recipients));
+            await client.SendAsync(
+                format, mime, new MailboxAddress("", message.Sender),
+                recipients.Select(static one => new MailboxAddress("", one)), cancellationToken);
+        }
+        catch (SmtpCommandException refusal)
+        {
+            reply = Client.TextOf(refusal.StatusCode, refusal.Message);
+        }
+        catch (Exception fault) when (fault is FormatException or NotSupportedException or ArgumentException)
+        {
+            reply = $"554 The message cannot be sent: {fault.Message}";
+        }
+        catch (Exception fault) when (fault is IOException or ProtocolException or TimeoutException)
+        {
+            reply = $"451 The connection was lost: {fault.Message}";
+        }
+
+        return recipients.Distinct()
+            .ToDictionary(static one => one, one => client.Refusals.GetValueOrDefault(Client.KeyOf(one), reply));
+    }
+
+    private void RemoveIfOld(string path, TimeSpan age)
+    {
+        if (File.Exists(path) && time.GetUtcNow().UtcDateTime - File.GetLastWriteTimeUtc(path) > age)
+        {
+            Log($"{Path.GetFileName(path)} has expired, and is removed.");
+            queue.Remove(path);
+        }
+    }
+
+    private void Log(string text) => log.WriteLine(OneLine(text));
+
+    /// <summary>Goes on with the other recipients if one is refused.</summary>
+    private sealed class Client : SmtpClient
+    {
+        public Dictionary<string, string> Refusals { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+        public static string KeyOf(string address) =>
+            MailboxAddress.TryParse(address, out var mailbox) ? mailbox.Address : address;
+
+        /// <summary>Only a 5yz reply is permanent.</summary>
+        public static string TextOf(SmtpStatusCode code, string text) =>
+            $"{((int)code >= 400 ? (int)code : 451)} {text}";
+
+        protected override void OnRecipientNotAccepted(MimeMessage message, MailboxAddress mailbox,
+            SmtpResponse response) =>
+            Refusals[KeyOf(mailbox.Address)] = TextOf(response.StatusCode, response.Response);
+
+        protected override void OnNoRecipientsAccepted(MimeMessage message) => throw new SmtpCommandException(
+            SmtpErrorCode.MessageNotAccepted, SmtpStatusCode.ErrorInProcessing, "No recipient was accepted.");
+    }
+}
