@@ -126,6 +126,34 @@ services:
       edge:
         ipv4_address: 172.28.25.10
 
+  # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/webmail.md).
+  webmail:
+    image: roundcube/roundcubemail:1.6.17-apache
+    profiles: [webmail]
+    restart: unless-stopped
+    security_opt: ["no-new-privileges:true"]
+    depends_on: [haproxy]
+    environment:
+      MAILCLUSTER_HOST: haproxy
+      MAILCLUSTER_IMAPS_PORT: "2993"
+      MAILCLUSTER_SUBMISSIONS_PORT: "2465"
+      MAILCLUSTER_WEB_PORT: "8443"
+      # The nodes' certificate does not name "haproxy".
+      MAILCLUSTER_VERIFY_TLS: "false"
+      # A proxy on this machine connects from the network's gateway address.
+      MAILCLUSTER_PROXIES: 172.28.25.1
+    configs:
+      - source: roundcube
+        target: /var/roundcube/config/mailcluster.php
+    volumes:
+      - webmail:/var/roundcube/db
+    ports:
+      - "127.0.0.1:8000:80"
+    # This address is in the nodes' Accounts.TrustedNetworks.
+    networks:
+      edge:
+        ipv4_address: 172.28.25.250
+
   postgres:
     image: postgres:17.6-bookworm
     restart: unless-stopped
@@ -224,12 +252,15 @@ volumes:
   postgres: {}
   prometheus: {}
   grafana: {}
+  webmail: {}
 
 configs:
   mailcluster:
     file: ./deploy/compose/mailcluster.json
   haproxy:
     file: ./deploy/haproxy/haproxy.cfg
+  roundcube:
+    file: ./deploy/helm/mailcluster/files/roundcube.php
 
 secrets:
   postgres_password:

@@ -3,6 +3,7 @@
 #
 #   mailcluster-VERSION-linux-ARCH    one file that needs nothing installed
 #   mailcluster_VERSION_ARCH.deb      the same for Debian and Ubuntu, with a systemd unit
+#   mailcluster-sendmail_VERSION_all.deb    /usr/sbin/sendmail for cron and PHP
 #   MailCluster.VERSION.nupkg         a .NET tool: dotnet tool install --global --add-source FOLDER MailCluster
 #
 #   ./package.sh [FOLDER]
@@ -11,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 # shellcheck source=build-settings.sh
 source ./build-settings.sh
 
-case "${1:-}" in -h|--help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;; -*) echo "unknown option: $1" >&2; exit 2 ;; esac
+case "${1:-}" in -h|--help) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;; -*) echo "unknown option: $1" >&2; exit 2 ;; esac
 out=${1:-artifacts/packages}
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
@@ -49,6 +50,7 @@ else
   install -m 0644 LICENSE "$manual/copyright"
   install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$manual"
   install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
+  install -m 0644 deploy/helm/mailcluster/files/roundcube.php "$root/usr/share/mailcluster"
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
   install -m 0644 docs/*.md docs/*.png "$manual/docs"
   install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
@@ -68,5 +70,6 @@ else
     -e "s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" deploy/debian/control >"$root/DEBIAN/control"
   # gzip: every dpkg reads it, and it takes a sixth of the time of xz for a tenth more octets.
   quietly dpkg-deb --build --root-owner-group -Zgzip "$root" "$out/mailcluster_${version}_$debian.deb"
+  quietly deploy/debian/sendmail/build.sh "$version" "$out"
 fi
 ls -1sh "$out" | tail -n +2

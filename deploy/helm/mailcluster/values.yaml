@@ -65,6 +65,17 @@ ingress:
   # The networks of the controller's pods, such as [10.244.0.0/16]. Their X-Forwarded-For headers are trusted.
   trustedProxies: []
 
+# Roundcube, with filters and password change (docs/webmail.md).
+webmail:
+  enabled: false
+  image: roundcube/roundcubemail:1.6.17-apache-nonroot
+  # The name for an Ingress, which has the class and annotations of "ingress". If empty, there is only a service.
+  host: ""
+  tlsSecretName: ""
+  # The networks of Roundcube's and the ingress controller's pods, such as [10.244.0.0/16]. They may name a user's address.
+  podNetworks: []
+  storageSize: 1Gi
+
 autoscaling:
   # Scales by the number of connections, which prometheus-adapter must provide (deploy/prometheus/adapter.yml). Without
   # the adapter, the number of nodes is only kept between minReplicas and maxReplicas.

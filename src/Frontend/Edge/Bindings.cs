@@ -99,8 +99,8 @@ internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session,
             ? without : Session;
         var tls = connection.Tls is { } facts
             ? new SmtpTls(facts.Protocol, facts.CipherSuite, connection.BindingFor(Session.AuthMechanisms)) : null;
-        var session = new SmtpSession(
-            rules, new SmtpConnection(EdgeText.Of(connection.Remote.Address), tls));
+        var client = new SmtpConnection(EdgeText.Of(connection.Remote.Address), tls);
+        var session = new SmtpSession(rules, client with { IsTrusted = connection.IsTrusted });
         return new SmtpDriver(turns, session, this, services);
     }
 }

@@ -87,6 +87,17 @@ internal sealed class ClientConnection : ITimed
     /// <summary>The key under which limits count <see cref="Remote"/>.</summary>
     public SourceKey Source { get; private set; }
 
+    /// <summary>True if the client is in Accounts.TrustedNetworks. It connects for many users.</summary>
+    public bool IsTrusted { get; set; }
+
+    /// <summary>
+    /// The user's address, if a trusted client has named it. It grants nothing, and only describes logins.
+    /// </summary>
+    public IPAddress? Forwarded { get; private set; }
+
+    /// <summary>The address that logins are counted and logged for.</summary>
+    public IPAddress LoginAddress => Forwarded ?? Remote.Address;
+
     public IPEndPoint Local { get; set; }
 
     /// <summary>The admission result, including the slots to release when the connection closes.</summary>
@@ -126,6 +137,9 @@ internal sealed class ClientConnection : ITimed
 
     /// <summary>Cancelled when the client closes its side or disconnects.</summary>
     public CancellationToken Gone => _transport.ConnectionClosed;
+
+    /// <summary>Takes the first address that a trusted client names.</summary>
+    public void Forward(IPAddress? address) => Forwarded ??= IsTrusted ? address : null;
 
     /// <summary>Sets whether the session holds a buffer that should be released when the client goes idle.</summary>
     public void WantRest(bool isHolding)

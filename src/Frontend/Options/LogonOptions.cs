@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
@@ -44,6 +45,8 @@ public sealed record LogonOptions(
 
     public TimeSpan MaxLogonDelay { get; init; }
 
+    public ImmutableArray<IPNetwork> TrustedNetworks { get; init; } = [];
+
     internal static LogonOptions Read(OptionReader reader)
     {
         var options = new LogonOptions(
@@ -84,6 +87,11 @@ public sealed record LogonOptions(
                 "MaxLogonDelay", TimeSpan.FromSeconds(5), TimeSpan.Zero, TimeSpan.FromSeconds(30),
                 "The maximum delay before a login is checked. The first 5 failures cause no delay. After that, the "
                 + "delay starts at 250 ms and doubles with each failure."),
+            TrustedNetworks = reader.Networks("TrustedNetworks", [],
+                "The addresses of webmail servers. The mail listeners' limits on connections and failed logins per IP "
+                + "address do not apply to them. They may name their user's address, by IMAP ID (x-originating-ip), "
+                + "XCLIENT or X-Forwarded-For, and logins are then counted and logged for that address. They may not "
+                + "relay, and every login still needs its password."),
         };
         if (options.Realms.Select(entry => entry.Realm.ToUpperInvariant()).Distinct().Count() < options.Realms.Length)
         {

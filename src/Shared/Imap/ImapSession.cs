@@ -70,6 +70,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal ImapSessionOptions Options => options;
 
+    /// <summary>The address that the client named with ID. The driver decides whether to believe it.</summary>
+    internal System.Net.IPAddress? ForwardedAddress { get; set; }
+
     /// <summary>The channel binding for the -PLUS mechanisms, or null if they are not offered.</summary>
     internal ChannelBinding? Binding { get; private set; } = binding;
 

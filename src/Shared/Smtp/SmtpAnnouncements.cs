@@ -42,6 +42,10 @@ internal sealed class SmtpAnnouncements
     /// <summary>The EHLO reply (RFC 5321 §4.1.1.1). It omits STARTTLS once TLS is active (RFC 3207 §4.2).</summary>
     public SmtpEffect.Reply Ehlo(SaslChannel channel) => _ehlo[(int)channel];
 
+    /// <summary>The EHLO reply for a client that may use XCLIENT.</summary>
+    public SmtpEffect.Reply EhloWithXclient(SmtpSessionOptions options, SaslChannel channel) =>
+        RenderEhlo(options, _mechanisms[(int)channel], channel, "XCLIENT ADDR");
+
     public bool Offers(string mechanism, SaslChannel channel) => _mechanisms[(int)channel].Contains(mechanism);
 
     public bool OffersAny => _mechanisms[(int)SaslChannel.BoundTls].Length > 0;
@@ -66,7 +70,7 @@ internal sealed class SmtpAnnouncements
         options.OffersRequireTls && channel != SaslChannel.Clear;
 
     private static SmtpEffect.Reply RenderEhlo(
-        SmtpSessionOptions options, ImmutableArray<string> mechanisms, SaslChannel channel)
+        SmtpSessionOptions options, ImmutableArray<string> mechanisms, SaslChannel channel, params string[] more)
     {
         List<string> lines =
         [
@@ -78,6 +82,7 @@ internal sealed class SmtpAnnouncements
             "BINARYMIME",
             "SMTPUTF8",
             "ENHANCEDSTATUSCODES",
+            .. more,
         ];
         if (options.OffersReports)
         {

@@ -18,13 +18,14 @@ internal static class SmtpCommandTable
     private static readonly ImmutableArray<SmtpCommandSpec> Rows =
     [
         Ehlo.Spec, Helo.Spec, Mail.Spec, Rcpt.Spec, Data.Spec, Bdat.Spec, Rset.Spec, Noop.Spec, Quit.Spec,
-        StartTls.Spec, Auth.Spec, Vrfy.Spec, Expn.Spec, Help.Spec,
+        StartTls.Spec, Auth.Spec, Vrfy.Spec, Expn.Spec, Help.Spec, Xclient.Spec,
     ];
 
     private static readonly ImmutableArray<ulong> Keys =
         [.. Rows.Select(x => Key(System.Text.Encoding.ASCII.GetBytes(x.Verb)))];
 
-    public static IEnumerable<string> Verbs => Rows.Select(x => x.Verb);
+    /// <summary>The commands that HELP lists. XCLIENT does not exist for most clients.</summary>
+    public static IEnumerable<string> Verbs => Rows.Remove(Xclient.Spec).Select(x => x.Verb);
 
     /// <summary>
     /// Runs a command line: verb [SP arguments] (RFC 5321 §2.4, §4.1.1). Trailing white space is ignored (§4.1.1).

@@ -51,6 +51,13 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     public bool IsDraining { get; set; }
 
+    /// <summary>True while the client may use XCLIENT, which it can do once.</summary>
+    public bool MayForward { get => field && !HasForwarded; } = connection.IsTrusted;
+
+    public bool HasForwarded { get; set; }
+
+    public System.Net.IPAddress? ForwardedAddress { get; set; }
+
     public int ProtocolErrors { get; private set; }
 
     public int LogonFailures { get; private set; }

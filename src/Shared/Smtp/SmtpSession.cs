@@ -68,6 +68,9 @@ public sealed class SmtpSession
     /// <summary>The name from the last EHLO or HELO.</summary>
     internal string Helo => _context.Helo;
 
+    /// <summary>The address from XCLIENT, or null.</summary>
+    internal System.Net.IPAddress? ForwardedAddress => _context.ForwardedAddress;
+
     /// <summary>
     /// The recipient in the last command, even if it was rejected; null unless that was RCPT with a valid path.
     /// </summary>

@@ -113,7 +113,11 @@ public sealed record SmtpSessionOptions
 /// there was one.
 /// </param>
 /// <param name="Tls">The TLS parameters; null if the connection is unencrypted.</param>
-public sealed record SmtpConnection(string RemoteAddress, SmtpTls? Tls);
+public sealed record SmtpConnection(string RemoteAddress, SmtpTls? Tls)
+{
+    /// <summary>The client may name its user's address with XCLIENT.</summary>
+    internal bool IsTrusted { get; init; }
+}
 
 /// <summary>The TLS parameters of a connection, used in the Received field and for AUTH.</summary>
 /// <param name="Protocol">The TLS version, such as "TLSv1.3".</param>

@@ -15,7 +15,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(WebSessionStore),
         typeof(ConsoleSessions),
         typeof(ConsoleKeys),
-        typeof(LoginAttempts), typeof(IdentityProofs),
+        typeof(LoginAttempts), typeof(IdentityProofs), typeof(PasswordChanges),
         typeof(Passkeys),
         typeof(Pages.Users.UserFileImport),
     ];

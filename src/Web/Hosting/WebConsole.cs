@@ -108,6 +108,12 @@ internal sealed class WebConsole : IDisposable
 
     private async Task<Problem?> ServeAsync(Visit visit, PageRenderer renderer)
     {
+        if (visit.Path == PasswordChanges.Path)
+        {
+            await _services.GetRequiredService<PasswordChanges>().InvokeAsync(visit);
+            return null;
+        }
+
         var request = visit.Http.Request;
         var protection = await _services.GetRequiredService<ConsoleKeys>().GetAsync(visit.Http.RequestAborted);
         await _services.GetRequiredService<ConsoleSessions>().ResumeAsync(visit);

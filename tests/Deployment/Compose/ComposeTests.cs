@@ -100,6 +100,25 @@ public sealed class ComposeTests
     }
 
     [Fact]
+    public void Webmail_is_optional_and_trusted_and_uses_the_ports_of_the_listeners()
+    {
+        var webmail = File["services"]!["webmail"]!;
+        var options = ProgramOptions.Load(
+            Repository.Read("deploy/compose/mailcluster.json"),
+            Nodes.First().Service["environment"]!.AsObject()
+                .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Text())));
+
+        Assert.Equal("webmail", Assert.Single(webmail["profiles"].Items()).Text());
+        Assert.Equal(
+            webmail["networks"]!["edge"]!["ipv4_address"].Text() + "/32",
+            Assert.Single(options.Accounts.TrustedNetworks).ToString());
+        Assert.All(["imaps", "submissions", "web"], name => Assert.EndsWith(
+            ":" + webmail["environment"]![$"MAILCLUSTER_{name.ToUpperInvariant()}_PORT"].Text(),
+            options.Listeners.Single(listener => listener.Name == name).Endpoints[0].ToString(),
+            StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Every_referenced_resource_is_declared_and_every_declared_one_is_used()
     {
         foreach (var section in new[] { "volumes", "networks", "secrets", "configs" })

@@ -39,6 +39,25 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
     }
 
     [Fact]
+    public async Task Webmail_passes_strict_validation_and_its_networks_are_trusted()
+    {
+        const string Values = "webmail: { enabled: true, host: webmail.example.net, podNetworks: [10.244.0.0/16] }";
+        await plane.KubectlAsync("apply --filename k8s/base/namespace.yaml");
+        var rendered = (await Chart.TryAsync(Values).OutputAsync())
+            .Replace("name: \"mailcluster\"", "name: webmail", StringComparison.Ordinal);
+
+        await plane.KubectlAsync(
+            "apply --namespace mailcluster --dry-run=server --validate=strict --warnings-as-errors --filename -",
+            rendered.Replace(" name: mailcluster-", " name: webmail-", StringComparison.Ordinal));
+
+        Assert.Contains("kind: Deployment", rendered, StringComparison.Ordinal);
+        Assert.Matches("\"TrustedNetworks\": \\[\\s*\"10.244.0.0/16\"", rendered);
+        Assert.Contains(
+            "webmail.podNetworks must", (await Chart.TryAsync("webmail: { enabled: true }")).Output,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Switching_on_autoscaling_keeps_the_number_of_nodes_in_this_and_later_upgrades()
     {
         await plane.HelmAsync("switch", Fixed + "replicas: 5").OutputAsync();

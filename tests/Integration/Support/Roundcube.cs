@@ -24,6 +24,26 @@ internal sealed class Roundcube(IPage page)
         return roundcube;
     }
 
+    /// <summary>Starts over with the login form, whether or not the password is still right.</summary>
+    public static async Task TryLogInAsync(IBrowser browser, Uri address, int user)
+    {
+        IPage page = (await browser.PagesAsync())[0];
+        await page.DeleteCookieAsync(await page.GetCookiesAsync());
+        await LogInAsync(browser, address, user);
+    }
+
+    /// <summary>Returns the messages that the page shows afterwards.</summary>
+    public async Task<string> ChangePasswordAsync(string current, string password)
+    {
+        await page.GoToAsync(new Uri(new Uri(page.Url), "?_task=settings&_action=plugin.password").ToString());
+        await WaitUntilIdleAsync();
+        await FillAsync("#curpasswd", current);
+        await FillAsync("#newpasswd", password);
+        await FillAsync("#confpasswd", password);
+        await LoadAsync(() => page.ClickAsync(".formbuttons button"));
+        return await page.EvaluateExpressionAsync<string>("document.querySelector('#messagestack').textContent");
+    }
+
     /// <summary>Clicks on a folder and returns the subjects in its list, newest first.</summary>
     public async Task<string[]> ListAsync(string folder)
     {

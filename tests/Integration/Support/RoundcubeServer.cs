@@ -13,7 +13,9 @@ internal sealed partial class RoundcubeServer : IDisposable
     private readonly Process _server;
 
     /// <param name="sieve">A ManageSieve listener, which turns on the filter page.</param>
-    public RoundcubeServer(Workplace workplace, IPEndPoint imaps, IPEndPoint submission, IPEndPoint? sieve = null)
+    /// <param name="more">PHP code for the end of the configuration.</param>
+    public RoundcubeServer(
+        Workplace workplace, IPEndPoint imaps, IPEndPoint submission, IPEndPoint? sieve = null, string more = "")
     {
         Tool.Require("php");
         bool isInstalled = File.Exists($"{Installed}/index.php");
@@ -42,6 +44,7 @@ internal sealed partial class RoundcubeServer : IDisposable
                 'language' => 'en_US', 'display_next' => false,
                 'log_dir' => '{workplace.File("temp")}/', 'temp_dir' => '{workplace.File("temp")}/',
             ];
+            {more}
             """ + "\n");
         ProcessStartInfo start = new("php", ["-S", $"{IPAddress.Loopback}:0", "-t", Installed])
         {

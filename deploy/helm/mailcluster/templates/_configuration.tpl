@@ -1,4 +1,4 @@
-{{/* The value "configuration" as JSON, with a web listener for the Ingress if there is one. */}}
+{{/* The value "configuration" as JSON, with a web listener for the Ingress and the networks of webmail. */}}
 {{- define "mailcluster.settings" -}}
 {{- $settings := deepCopy .Values.configuration }}
 {{- if (.Values.ingress).enabled }}
@@ -6,6 +6,11 @@
 {{- $listener := dict "Name" "ingress" "Endpoint" "0.0.0.0:8082" "Tls" "None"
   "ForwardedHeadersFrom" .Values.ingress.trustedProxies }}
 {{- $_ := set $settings "Web" (set $web "Bindings" (append ($web.Bindings | default list) $listener)) }}
+{{- end }}
+{{- if (.Values.webmail).enabled }}
+{{- $accounts := $settings.Accounts | default dict }}
+{{- $trusted := concat ($accounts.TrustedNetworks | default list) (.Values.webmail.podNetworks | default list) }}
+{{- $_ := set $settings "Accounts" (set $accounts "TrustedNetworks" $trusted) }}
 {{- end }}
 {{- toJson $settings }}
 {{- end }}

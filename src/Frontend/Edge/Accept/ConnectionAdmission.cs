@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Observability;
+using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
@@ -13,8 +14,10 @@ internal readonly record struct ConnectionSlot(
 /// Admits or refuses connections. It runs the local checks first, then sends one request to the node that owns the
 /// client IP address (invariant I6). Listener limits are per node, and per-address limits are cluster-wide.
 /// </summary>
-internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch resources, NodeStatus status)
+internal sealed class ConnectionAdmission(
+    SourceLimits limits, ResourceWatch resources, NodeStatus status, MailClusterOptions? options = null)
 {
+    private readonly AddressRanges _trusted = new(options?.Accounts.TrustedNetworks ?? []);
     private long _connections;
 
     /// <summary>Returns a connection id that is unique in this process. The limit counters use it.</summary>
@@ -45,7 +48,9 @@ internal sealed class ConnectionAdmission(SourceLimits limits, ResourceWatch res
             return new(ConnectionRefusal.BindingFull, false, false, false);
         }
 
-        if (!binding.Sources.IsAsked)
+        // Webmail has the connections of many users, so neither the limit per address nor a pending tarpit applies.
+        connection.IsTrusted = _trusted.MostSpecific(connection.Remote.Address) != AddressRanges.None;
+        if (!binding.Sources.IsAsked || connection.IsTrusted)
         {
             return new(null, true, false, false);
         }

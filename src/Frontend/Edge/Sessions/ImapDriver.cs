@@ -173,6 +173,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
                 Receive(message);
                 break;
             case ImapEffect.Authenticate ask:
+                turns.Connection.Forward(session.ForwardedAddress);
                 _logons.Ask(ask.Value, LoggedIn);
                 break;
             case ImapEffect.OpenMailbox open:

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 
@@ -21,6 +22,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private bool _isTrying;
     private int _failures;
 
+    private SourceKey Source => session.Connection.Forwarded is { } address
+        ? SourceKey.Of(address.GetAddressBytes()) : session.Connection.Source;
+
     /// <summary>Answers a SASL mechanism's request. The first request of each attempt may be delayed.</summary>
     public void Ask(SaslStep.Question question, Action<SaslAnswer> then)
     {
@@ -39,13 +43,13 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
         _isTrying = true;
         _name = name is null ? null : _name;
-        session.Ask(_limits.JudgeAsync(_name, session.Connection.Source), verdict =>
+        session.Ask(_limits.JudgeAsync(_name, Source), verdict =>
         {
             if (verdict.Delay > TimeSpan.Zero)
             {
                 // Check again after the delay, because parallel attempts may have reached the limit meanwhile.
                 session.Hold(verdict.Delay, () => session.Ask(
-                    _limits.JudgeAsync(_name, session.Connection.Source), later => Follow(later, question, then)));
+                    _limits.JudgeAsync(_name, Source), later => Follow(later, question, then)));
             }
             else
             {
@@ -65,7 +69,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
         _failures = failures;
         Trace(_why ?? "wrong password");
-        _limits.Failed(_name, session.Connection.Source, _isKnown);
+
+        // The users of webmail that does not name their addresses must not share one count.
+        _limits.Failed(_name, Source, _isKnown || session.Connection is { IsTrusted: true, Forwarded: null });
         Forget();
     }
 
@@ -75,13 +81,13 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     {
         if (_isTrying && _name is { } name)
         {
-            _limits.Succeeded(name, session.Connection.Source);
+            _limits.Succeeded(name, Source);
         }
 
         if (_isTrying)
         {
             session.Connection.Login = new(user, protocol);
-            services.Logins.Recent.Add(user.Account, protocol, session.Connection.Remote.Address);
+            services.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
         }
 
         Forget();
@@ -132,7 +138,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         (_name, _user, _why, _isKnown, _isTrying) = (null, "", null, false, false);
 
     private void Trace(string reason) =>
-        services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.Remote.Address), _user, reason);
+        services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
 
     /// <summary>
     /// Returns the user name in a request, or null. NTLM and GSSAPI reveal it only in their last step.

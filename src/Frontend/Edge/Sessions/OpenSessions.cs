@@ -37,7 +37,7 @@ internal sealed class OpenSessions(IdleClock connections, MailClusterOptions opt
 
     private SessionView View(ClientConnection connection)
     {
-        var (login, address) = (connection.Login!, connection.Remote.Address);
+        var (login, address) = (connection.Login!, connection.LoginAddress);
         return new(
             IdOf(connection), options.Node.Name, login.Protocol,
             (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString(),

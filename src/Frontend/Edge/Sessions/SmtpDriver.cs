@@ -165,6 +165,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 Accept(accept.Transaction);
                 break;
             case SmtpEffect.Authenticate ask:
+                turns.Connection.Forward(session.ForwardedAddress);
                 _logons.Ask(ask.Question, answer => Answer(new SmtpAnswer.Sasl(answer)));
                 break;
             case SmtpEffect.StartTls:

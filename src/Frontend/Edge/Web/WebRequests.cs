@@ -19,6 +19,10 @@ internal sealed class WebRequests(
         [.. areas.OrderBy(static area => area.Order).Select(area => new MountedArea(area, services))];
 
     private readonly Dictionary<string, ForwardedHeadersMiddleware> _forwarders = options.Web.Bindings
+        .Select(binding => binding with
+        {
+            ForwardedHeadersFrom = [.. binding.ForwardedHeadersFrom, .. options.Accounts.TrustedNetworks],
+        })
         .Where(static binding => !binding.ForwardedHeadersFrom.IsEmpty)
         .ToDictionary(static binding => binding.Name, ForwardersOf);
 

@@ -1,6 +1,9 @@
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>ID (RFC 2971 §3.1). The client's parameters are parsed and discarded.</summary>
+/// <summary>
+/// ID (RFC 2971 §3.1). Only the field x-originating-ip is kept, in which webmail names its user's address, as it does
+/// for Dovecot.
+/// </summary>
 internal static class Id
 {
     /// <summary>The limit for field-value pairs in RFC 2971 §3.3.</summary>
@@ -10,7 +13,7 @@ internal static class Id
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
-        if (!arguments.TryTakeWord("NIL"u8) && !TrySkipList(ref arguments))
+        if (!arguments.TryTakeWord("NIL"u8) && !TryReadList(session, ref arguments))
         {
             session.Bad("ID takes NIL or a list of strings");
             return;
@@ -26,13 +29,14 @@ internal static class Id
         session.Ok("ID completed");
     }
 
-    private static bool TrySkipList(ref ImapArguments arguments)
+    private static bool TryReadList(ImapSession session, ref ImapArguments arguments)
     {
         if (!arguments.TryTake((byte)'('))
         {
             return false;
         }
 
+        var isAddressNext = false;
         for (var i = 0; i <= PairsMax * 2; i++)
         {
             _ = arguments.TryTakeSpace();
@@ -41,10 +45,18 @@ internal static class Id
                 return true;
             }
 
-            if (!arguments.TryTakeString(out _) && !arguments.TryTakeWord("NIL"u8))
+            var isText = arguments.TryTakeString(out var text);
+            if (!isText && !arguments.TryTakeWord("NIL"u8))
             {
                 return false;
             }
+
+            if (isText && isAddressNext && System.Net.IPAddress.TryParse(text, out var address))
+            {
+                session.ForwardedAddress ??= address;
+            }
+
+            isAddressNext = isText && i % 2 == 0 && System.Text.Ascii.EqualsIgnoreCase(text, "x-originating-ip"u8);
         }
 
         return false;

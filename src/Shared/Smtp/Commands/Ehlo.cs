@@ -22,6 +22,8 @@ internal static class Ehlo
     private static void Execute(SmtpContext context, ReadOnlySpan<byte> name)
     {
         context.Greet(name, isExtended: true);
-        context.Reply(context.Options.Announcements.Ehlo(context.Channel));
+        var announcements = context.Options.Announcements;
+        context.Reply(context.MayForward
+            ? announcements.EhloWithXclient(context.Options, context.Channel) : announcements.Ehlo(context.Channel));
     }
 }

@@ -8,7 +8,8 @@ internal static class Helo
 
     private static void Execute(SmtpContext context, ReadOnlySpan<byte> name)
     {
-        context.Greet(name, isExtended: false);
+        // After XCLIENT, Roundcube sends HELO and goes on to use the extensions of its first EHLO.
+        context.Greet(name, isExtended: context is { HasForwarded: true, IsExtended: true });
         context.Reply(context.Options.Announcements.Helo);
     }
 }
