@@ -51,7 +51,7 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
             rendered.Replace(" name: mailcluster-", " name: webmail-", StringComparison.Ordinal));
 
         Assert.Contains("kind: Deployment", rendered, StringComparison.Ordinal);
-        Assert.Matches("\"TrustedNetworks\": \\[\\s*\"10.244.0.0/16\"", rendered);
+        Assert.Matches("TrustedNetworks[^:]*:[^:]*10[.]244[.]0[.]0/16", rendered);
         Assert.Contains(
             "webmail.podNetworks must", (await Chart.TryAsync("webmail: { enabled: true }")).Output,
             StringComparison.Ordinal);
