@@ -3,6 +3,7 @@ using MailCluster.Admin.Activity;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Archive;
 using MailCluster.Admin.Audit;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Bodies;
@@ -17,6 +18,7 @@ using MailCluster.Admin.Dkim;
 using MailCluster.Admin.DnsRecords;
 using MailCluster.Admin.DomainClaims;
 using MailCluster.Admin.Domains;
+using MailCluster.Admin.Expiry;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Jobs;
@@ -107,6 +109,8 @@ internal static class AdminFeatures
             () => ReferenceJson.Default, ReferenceCommand.AddTo),
         new([typeof(SwitchOperations), typeof(SwitchStore)], SwitchEndpoints.Map, () => SwitchJson.Default,
             SwitchCommand.AddTo),
+        new([typeof(ExpiryOperations)], ExpiryEndpoints.Map, () => ExpiryJson.Default, ExpiryCommand.AddTo),
+        new([typeof(ArchiveOperations)], ArchiveEndpoints.Map, () => ArchiveJson.Default, ArchiveCommand.AddTo),
         new([typeof(ContainmentOperations), typeof(ContainmentStore)], ContainmentEndpoints.Map,
             () => ContainmentJson.Default, ContainmentCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),

@@ -143,6 +143,7 @@ internal static class Composition
         services.AddSingleton<IAutoReplyStore, AutoReplyStore>();
         services.AddSieve();
         services.AddScheduling();
+        services.AddMailboxFeatures();
         services.AddSingleton(store.Quotas);
         services.AddSingleton(store.Tenants).AddSingleton(store.Trace);
         services.AddSingleton(store.Removed);
@@ -238,6 +239,11 @@ internal static class Composition
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
+        AddDelivery(services, cluster);
+    }
+
+    private static void AddDelivery(IServiceCollection services, ClusterNode? cluster)
+    {
         AddSpool(services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Owners.Table?.Nodes ?? [])));
         services.AddSingleton(new DeliveryOptions()).AddSingleton<DeliveryMetrics>();
         services.AddSingleton(provider => new MessageAcceptor(
@@ -250,6 +256,7 @@ internal static class Composition
             Filters = provider.GetRequiredService<DeliveryFilters>(),
             Copies = provider.GetRequiredService<LocalCopies>(),
             Held = provider.GetRequiredService<MoveStore>().HeldMailboxes,
+            Archive = provider.GetRequiredService<ArchiveCopies>(),
             RecordSubject = provider.GetRequiredService<SubjectRecorder>().RecordAsync,
         });
         services.AddSingleton<MoveStore>();

@@ -74,6 +74,8 @@ internal static partial class MessageOrder
             SortField.Date => (text!.SentAt?.ToUnixTimeMilliseconds() ?? message.InternalDate, ""),
             SortField.Size => (message.WireOctets, ""),
             SortField.Subject => (0, SortText.Of(BaseSubject.Of(text!.First("Subject") ?? ""))),
+            SortField.DisplayFrom => (0, SortText.Of(text!.FirstDisplayName("From"))),
+            SortField.DisplayTo => (0, SortText.Of(text!.FirstDisplayName("To"))),
             _ => (0, SortText.Of(text!.FirstMailbox(field.ToString()))),
         };
 

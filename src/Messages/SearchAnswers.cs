@@ -43,7 +43,8 @@ internal sealed class SearchAnswers(
         var found = await FindAsync(
             thread.Keys, thread.View, (index, text) => MessageOrder.Summary(thread.View[index], index, text!),
             SearchDepth.Header).ConfigureAwait(false);
-        return new(thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
+        return new(thread.IsRefs ? Conversations.ByRefs(found)
+            : thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
     }
 
     private async ValueTask<ImmutableArray<T>> FindAsync<T>(

@@ -85,6 +85,12 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
     public string FirstMailbox(string name) => Decoded(
         HeaderText.RawTexts(header, name).SelectMany(AddressField.Parse).FirstOrDefault()?.Mailbox ?? "");
 
+    /// <summary>The name of the first address in ENVELOPE, or else that address (RFC 5957 §3).</summary>
+    public string FirstDisplayName(string name) =>
+        HeaderText.RawTexts(header, name).SelectMany(AddressField.Parse).FirstOrDefault() is not { } first ? ""
+        : Decoded(first.Name ?? "") is { Length: > 0 } shown ? shown
+        : Decoded(string.IsNullOrEmpty(first.Host) ? first.Mailbox ?? "" : $"{first.Mailbox}@{first.Host}");
+
     private string Decoded(string raw) => ComposedText.Of(EncodedWords.Decode(raw, FindHint));
 
     /// <summary>Returns all text parts, attachment file names, and the headers of attached messages.</summary>

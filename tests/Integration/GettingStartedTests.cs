@@ -44,6 +44,7 @@ public sealed class GettingStartedTests : IDisposable
             ("Password for alice@example.org", "one-secret"), ("Repeat the password:", "two-secret"),
             ("Password for alice@example.org", "one-secret"), ("Repeat the password:", "one-secret"),
             ("ACME directory URL [none]: ", ""),
+            ("Days until mail is removed from Trash and Junk [none]: ", "30"),
         ];
         foreach ((string prompt, string answer) in dialogue)
         {

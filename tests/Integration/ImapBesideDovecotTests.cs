@@ -74,7 +74,9 @@ public sealed class ImapBesideDovecotTests
         mail_fsync = never
         import_environment = TZ=UTC
         mail_plugins = quota
+        mail_attribute_dict = file:%h/attributes
         protocol imap {
+          imap_metadata = yes
           mail_plugins = quota imap_quota imap_zlib
         }
         plugin {

@@ -23,6 +23,7 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
 
     private readonly List<ImapEffect> _effects = [];
     private readonly List<string> _output = [];
+    private readonly Dictionary<FolderId, Annotation[]> _annotations = [];
     private IReadOnlyDictionary<string, string> _settings = new Dictionary<string, string>();
     private ScriptedMailbox _mailbox = new(0);
     private ImapSession? _session;
@@ -309,10 +310,16 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             case ImapEffect.Thread thread:
                 Answer(new Threads(
                     thread.View.Count == 0 ? [] : [new(0, [new(1, []), new(2, [])]), new(null, [new(3, [])])]));
-                _output.Add($"E: Thread {thread.ByReferences}");
+                _output.Add($"E: Thread {thread.ByReferences}{(thread.IsRefs ? " REFS" : "")}");
                 break;
             case ImapEffect.FindRemoved:
                 Answer(new RemovedUids(_mailbox.RemovedElsewhere.IsEmpty ? null : _mailbox.RemovedElsewhere));
+                break;
+            case ImapEffect.ReadAnnotations read:
+                Answer<Annotation[]>([.. _annotations.GetValueOrDefault(read.Folder?.Id ?? default, [])]);
+                break;
+            case ImapEffect.WriteAnnotations write:
+                Annotate(write.Folder?.Id ?? default, write.Entries);
                 break;
             case ImapEffect.ShowQuota:
                 Answer(new QuotaShown(5000, 1024 * 1024));
@@ -320,6 +327,16 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
             default:
                 throw new InvalidOperationException(question.ToString());
         }
+    }
+
+    private void Annotate(FolderId folder, Annotation[] entries)
+    {
+        _annotations[folder] =
+        [
+            .. entries.UnionBy(_annotations.GetValueOrDefault(folder, []), entry => entry.Name)
+                .Where(entry => entry.Value is not null),
+        ];
+        Answer(new MailboxChanged(ChangeOutcome.Done));
     }
 
     private void Fetch(ImapEffect.Fetch fetch)

@@ -29,4 +29,10 @@ internal static partial class DeliveryLog
 
     [LoggerMessage(2056, LogLevel.Warning, "Could not read the spool. Retrying.")]
     public static partial void SpoolNotRead(ILogger log, Exception failure);
+
+    [LoggerMessage(
+        5441, LogLevel.Warning,
+        "Message {Body} is not copied to the archive of the tenant of {Domain}: {Problem}. This is logged once an "
+            + "hour. See 'mailcluster tenant archive'.")]
+    public static partial void NotArchived(ILogger log, long body, string domain, string problem);
 }

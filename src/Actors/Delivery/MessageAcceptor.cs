@@ -64,6 +64,9 @@ public sealed partial class MessageAcceptor
     /// <summary>If null, every mailbox takes deliveries.</summary>
     internal HeldMailboxes? Held { get; init; }
 
+    /// <summary>If null, no tenant gets archive copies.</summary>
+    internal ArchiveCopies? Archive { get; init; }
+
     /// <summary>If null, local copies get no delivery fields.</summary>
     internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
 
@@ -98,10 +101,13 @@ public sealed partial class MessageAcceptor
             return AcceptVerdict.Refused;
         }
 
+        var archive = Archive is { MayBeUsed: true } ? await Archive.PlanAsync(received) : null;
+        message = archive is null ? message : message with { ExtraRows = [.. message.ExtraRows, .. archive.Rows] };
+
         // The spool applies a calendar part, on the node that owns the mailbox.
         isOurs &= filtered != FilterDecision.ToSpool && (message.Traits & MessageTraits.Scheduling) == 0;
         command = filtered?.Filings is { } filings ? command with { Filings = filings } : command;
-        using var direct = !isOurs ? null
+        using var direct = !isOurs || !message.ExtraRows.IsEmpty ? null
             : Copies is null ? new(message.Content(), command) : await Copies.PrepareAsync(message, command, mailboxes);
         (var body, command, _) = direct.GetValueOrDefault();
         if (direct is not null && _direct.IsHome(mailboxes))
@@ -119,7 +125,6 @@ public sealed partial class MessageAcceptor
                 : isSpooled ? await SpoolAsync(end.Mailboxes)
                 : AcceptVerdict.Unavailable;
             mailboxes = end is { IsDelivered: true, Mailboxes.IsEmpty: false } ? end.Mailboxes : mailboxes;
-
             if (end.IsUnknown && verdict != AcceptVerdict.Committed)
             {
                 (verdict, isSpooled) = await SettleAsync(
@@ -135,13 +140,21 @@ public sealed partial class MessageAcceptor
         _metrics.Ended(verdict, isSpooled, _time.GetElapsedTime(since));
         if (verdict == AcceptVerdict.Committed)
         {
-            await TellAsync(message, isSpooled, mailboxes, filtered);
+            await TellAsync(archive is null ? message : Archived(message, archive), isSpooled, mailboxes, filtered);
         }
 
         return verdict;
 
         ValueTask<AcceptVerdict> SpoolAsync(ImmutableArray<MailboxId> left) =>
             _spool.AcceptAsync(message, left, since, isHeld ? TimeSpan.Zero : acknowledgementDelay, hurry);
+    }
+
+    /// <summary>Starts the delivery of the archive copies, and returns the message without them.</summary>
+    private AcceptedMessage Archived(AcceptedMessage message, ArchivePlan archive)
+    {
+        Archive!.Committed(archive);
+        _spool.Committed(archive.Rows);
+        return message with { ExtraRows = message.ExtraRows[..^archive.Rows.Length] };
     }
 
     /// <summary>

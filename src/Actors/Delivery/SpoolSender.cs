@@ -224,22 +224,27 @@ internal sealed class SpoolSender(
         {
             // After a failure that does not depend on the message, the other rows would fail too.
             var end = failed is [.., (_, { IsAboutMessage: false } last)] ? last
+                : row.IsArchiveCopy ? await DeliverUnfilteredAsync(row)
                 : mailbox is null || SpooledInvitations.IsCalendarOnly(row)
                     ? await Invitations!.DeliverAsync(row, (await CopyAsync([row]))[0], guard, options.VisitDeadline)
                     : await Filters!.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
-            if (end.Outcome == CommitOutcome.Committed)
+            if (end.Outcome != CommitOutcome.Committed)
+            {
+                failed.Add((row, end));
+            }
+            else if (!row.IsArchiveCopy)
             {
                 committed(end.Added);
                 await EndedAsync(row, end);
-            }
-            else
-            {
-                failed.Add((row, end));
             }
         }
 
         return failed;
     }
+
+    /// <summary>Delivers one row without scripts. If that succeeds, the row has also been reported as ended.</summary>
+    private async ValueTask<RowEnd> DeliverUnfilteredAsync(SpoolRow row) =>
+        await DeliverAsync([row], options.VisitDeadline) is [var failure] ? failure.End : new(CommitOutcome.Committed);
 
     /// <summary>Returns each row's message with its delivery fields, and the operations that store those.</summary>
     private async ValueTask<(MailboxCommand.Deliver Message, StoreOperation[] More)[]> CopyAsync(
@@ -285,7 +290,7 @@ internal sealed class SpoolSender(
         row.Octets,
         row.WireOctets,
         // Nodes of the previous version recorded the binary trait only in the envelope.
-        (row.Traits & ~SpooledInvitations.Traits)
+        (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy))
             | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(

@@ -20,6 +20,10 @@ internal static partial class MailboxLog
     [LoggerMessage(2004, LogLevel.Information, "Retention removed {Messages} messages from {Mailboxes} mailboxes.")]
     public static partial void RetentionSwept(ILogger log, int messages, int mailboxes);
 
+    [LoggerMessage(
+        5440, LogLevel.Information, "Removed {Messages} expired messages from {Folders} Trash and Junk folders.")]
+    public static partial void FoldersExpired(ILogger log, int messages, int folders);
+
     [LoggerMessage(2005, LogLevel.Debug, "Removal of expired messages from mailbox {Mailbox} is postponed: {Why}.")]
     public static partial void RetentionDeferred(ILogger log, long mailbox, AskFailure why);
 

@@ -107,6 +107,20 @@ public sealed class MailboxQuotas : IDisposable
         || (await HasRoomAsync(mailbox, quota.Limits, octets, cancellationToken)
             && (quota.Total is null || await _tenants.HasAsync(quota.Total, octets, cancellationToken)));
 
+    /// <summary>
+    /// Returns whether messages of this size may be copied to Trash, which is how clients without MOVE delete. The
+    /// mailbox and its tenant may reach twice their quota that way, so that a full mailbox can delete all its mail in
+    /// one step. The copies share their bodies, so they need no disk space for them.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> HasRoomInTrashAsync(
+        MailboxId mailbox, long octets, CancellationToken cancellationToken) =>
+        await FindAsync(mailbox, cancellationToken) is not { } quota
+        || ((quota.Limits.Storage.Value is not { } limit
+                || await _store.UsedOctetsAsync(mailbox, cancellationToken) + octets <= 2 * limit)
+            && (quota.Total is not { } total
+                || await _tenants.HasAsync(total with { Octets = 2 * total.Octets }, octets, cancellationToken)));
+
     /// <summary>Returns the mailbox's usage and its quota, which is null if unlimited.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<(long Octets, long? Limit)> ShowAsync(

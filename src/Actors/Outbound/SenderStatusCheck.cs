@@ -56,6 +56,11 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
     {
         try
         {
+            if (row.Remote!.Clearance?.Route is { Kind: RouteKind.Archive } archive)
+            {
+                return await owners.IsSuspendedAsync(archive.Tenant) ? Suspended : null;
+            }
+
             return await OfSenderAsync(row) ?? await OfCauseAsync(row) ?? await OfForwarderAsync(row)
                 ?? await OfForwardingSwitchAsync(row);
         }

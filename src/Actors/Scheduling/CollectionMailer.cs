@@ -20,7 +20,7 @@ namespace MailCluster.Actors.Scheduling;
 /// </summary>
 internal sealed class CollectionMailer(
     CalendarUsers users, RecipientRoutes routes, IBodyStore bodies, Spool spool, ElsewhereRows remoteRows,
-    MailTrace trace, SchedulingMetrics metrics, TimeProvider time) : ICollectionMailer
+    MailTrace trace, SchedulingMetrics metrics, ArchiveCopies archive, TimeProvider time) : ICollectionMailer
 {
     public async ValueTask<PreparedMail> PrepareAsync(
         MailboxId mailbox, ImmutableArray<CollectionMail> mail, bool isOverLimit)
@@ -40,20 +40,28 @@ internal sealed class CollectionMailer(
         var counts = own == 0 ? [] : await remoteRows.CountAsync(user.Account, user.Tenant, own);
         var isHeld = isOverLimit && !counts.IsEmpty;
         var (operations, rows) = (new List<StoreOperation>(isHeld ? [] : counts), new List<SpoolRow>());
+        var archived = new List<ArchivePlan>();
         foreach (var (message, remote) in messages)
         {
+            if ((message.Traits & MessageTraits.CalendarOnly) == 0 && await archive.PlanAsync(message) is { } plan)
+            {
+                archived.Add(plan);
+            }
+
             operations.Add(message.Content());
             rows.AddRange(spool.Rows(message, message.Mailboxes()));
             rows.AddRange(isHeld && remote.Any(ElsewhereRows.IsOwn)
                 ? await remoteRows.HoldAsync(message, remote, counts) : remote);
         }
 
-        return new([.. operations, .. rows.Select(static row => new StoreOperation.InsertSpool(row))], () =>
+        ImmutableArray<SpoolRow> all = [.. rows, .. archived.SelectMany(static plan => plan.Rows)];
+        return new([.. operations, .. all.Select(static row => new StoreOperation.InsertSpool(row))], () =>
         {
             var mailed = rows.FindAll(static row => !SpooledInvitations.IsCalendarOnly(row));
             metrics.Sent(mailed.Count - remoteCount, remoteCount);
             Trace(messages.Select(static each => each.Message), mailed);
-            spool.Committed([.. rows]);
+            archived.ForEach(archive.Committed);
+            spool.Committed(all);
         });
     }
 

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
@@ -15,7 +16,8 @@ namespace MailCluster.Actors.Sieve;
 /// sender and a Delivered-To field when it leaves. A redirect that is not carried out keeps the message.
 /// </summary>
 internal sealed class Redirects(
-    RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited)
+    RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited,
+    ArchiveCopies archive)
 {
     public const string ForwardingOff = "forwarding to outside addresses is turned off";
 
@@ -144,6 +146,12 @@ internal sealed class Redirects(
         {
             plan.Rows.Add(RowOf(
                 plan, origin, body, mailbox, action.Address, to.Expansion?.TaggedAddressOf(mailbox)));
+        }
+
+        if (archive.MayBeUsed)
+        {
+            var copy = RowOf(plan, origin, body, default, action.Address, null);
+            plan.Rows.AddRange(await archive.OfRedirectAsync(copy, to, plan.Mailbox.Tenant, plan.Rows));
         }
 
         foreach (var target in to.Elsewhere)

@@ -37,6 +37,13 @@ public interface IBodyStore
     ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Announces the download of a large body whose message may have been erased minutes ago. Returns false if the body
+    /// is about to be deleted, so that the download could not be finished.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal ValueTask<bool> TryHoldAsync(BodyId body, CancellationToken cancellationToken) => new(true);
+
+    /// <summary>
     /// Performs the first read of RETR and TOP. It works like <see cref="ReadAsync"/> at offset 0, but returns -1 if
     /// the message is no longer in its mailbox (STANXPOP3-C0004).
     /// </summary>

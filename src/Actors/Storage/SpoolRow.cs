@@ -151,6 +151,8 @@ public sealed record SpoolRow(
     /// <summary>The shard whose owning node delivers the copy.</summary>
     public int Shard => Remote?.Queue.Shard ?? Mailbox.Shard;
 
+    internal bool IsArchiveCopy => (Traits & MessageTraits.ArchiveCopy) != 0;
+
     public bool IsParked => NextAttempt is null;
 
     /// <summary>

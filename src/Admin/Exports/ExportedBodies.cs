@@ -21,6 +21,11 @@ internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancel
     public async ValueTask<IAsyncEnumerable<ReadOnlyMemory<byte>>?> OpenAsync(FolderMessage message)
     {
         NoticeOctets = null;
+        if (message.Octets > _buffer.Length && !await bodies.TryHoldAsync(message.Body, cancellationToken))
+        {
+            return null;
+        }
+
         try
         {
             return Pieces(message, await bodies.ReadAsync(message.Body, 0, _buffer, cancellationToken));

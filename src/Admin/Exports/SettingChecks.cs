@@ -9,6 +9,7 @@ using MailCluster.Admin.Dkim;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Imap;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Stores;
 
@@ -40,6 +41,9 @@ internal static class SettingChecks
             "auto_reply" => ReplyOperations.Check(
                 new(row["text"], row["subject"]) { TimeZone = row.GetValueOrDefault("time_zone") }) is null,
             "user_sender" or "tenant_sender" => SenderPattern.Normalize(row["pattern"]) == row["pattern"],
+            "annotation" => Annotation.Normalize(row["name"], isPrefix: false) == row["name"]
+                && Annotation.IsWritable(row["name"], isOfServer: row["folder"].Length == 0),
+            "tenant_archive" => MailAddressText.TrySplitNew(row["address"], false, out _, out _, out _),
             "send_as" => MailAddressText.TrySplit(row["address"], out _, out _, out _),
             "account_sending" => IsSending(SendingLevel.User, row["name"], row["value"]),
             "tenant_sending" => IsSending(SendingLevel.Tenant, row["name"], row["value"]),

@@ -19,6 +19,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Messages;
 using MailCluster.Messages.Downgrading;
 using MailCluster.Remote.Dns;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Edge;
 
@@ -53,6 +54,7 @@ internal sealed class EdgeServices(
     NodeStatus status,
     IncomingPolicy policy,
     ISieveScripts sieveScripts,
+    AnnotationStore annotations,
     ClusterNode? cluster = null)
 {
     private readonly ImmutableArray<string> _ownName = [options.Node.Name];
@@ -75,6 +77,8 @@ internal sealed class EdgeServices(
     public NodeStatus Status => status;
 
     public ISieveScripts SieveScripts => sieveScripts;
+
+    public AnnotationStore Annotations => annotations;
 
     public bool AppliesInvitations => options.Dav.Enabled;
 

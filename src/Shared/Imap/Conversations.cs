@@ -10,7 +10,7 @@ namespace MailCluster.Shared.Imap;
 public sealed record ThreadedMessage(
     int Place, long Sent, string Subject, bool IsReply, string? Id, ImmutableArray<string> References);
 
-/// <summary>The two algorithms of THREAD; the steps are those of RFC 5256 §3.</summary>
+/// <summary>The algorithms of THREAD; the steps are those of RFC 5256 §3.</summary>
 public static class Conversations
 {
     /// <summary>The depth limit, at which a thread is split. It bounds recursion and loop detection.</summary>
@@ -26,7 +26,21 @@ public static class Conversations
     ];
 
     /// <param name="messages">The messages in the order of the folder view.</param>
-    public static ImmutableArray<ThreadNode> ByReferences(IEnumerable<ThreadedMessage> messages)
+    public static ImmutableArray<ThreadNode> ByReferences(IEnumerable<ThreadedMessage> messages) =>
+        Sorted(JoinSubjects(Roots(messages).OrderBy(static node => node.Order)));
+
+    /// <summary>
+    /// REFS, which no RFC defines. As in Dovecot, it is REFERENCES without step 5, and threads are ordered by their
+    /// latest message.
+    /// </summary>
+    internal static ImmutableArray<ThreadNode> ByRefs(IEnumerable<ThreadedMessage> messages) =>
+    [
+        .. Roots(messages).OrderBy(static root => (root.Latest, root.First.Place))
+            .Select(static root => new ThreadNode(root.Message?.Place, Sorted(root.Children))),
+    ];
+
+    /// <summary>Steps 1 to 3: returns the roots of the threads that the references form.</summary>
+    private static IEnumerable<Node> Roots(IEnumerable<ThreadedMessage> messages)
     {
         var nodes = Link(messages);
         foreach (var node in nodes.Where(static node => node.Message is not null))
@@ -41,9 +55,8 @@ public static class Conversations
             parent?.Children.Add(node);
         }
 
-        var roots = nodes.Where(static node => node is { Parent: null } and not { Message: null, Children: [] })
+        return nodes.Where(static node => node is { Parent: null } and not { Message: null, Children: [] })
             .Select(static node => node is { Message: null, Children: [var only] } ? only : node);
-        return Sorted(JoinSubjects(roots.OrderBy(static node => node.Order)));
     }
 
     /// <summary>
@@ -134,6 +147,10 @@ public static class Conversations
 
         /// <summary>The node's message. A placeholder is represented by its earliest child.</summary>
         public ThreadedMessage First => Message ?? Children.MinBy(static child => child.Order)!.First;
+
+        /// <summary>The latest sent date in this node's subtree.</summary>
+        public long Latest =>
+            Children.Select(static child => child.Latest).Append(Message?.Sent ?? long.MinValue).Max();
 
         public (long Sent, int Place) Order => (First.Sent, First.Place);
 

@@ -37,6 +37,8 @@ internal static class ImapCommandTable
         GetQuota.Spec,
         GetQuotaRoot.Spec,
         SetQuota.Spec,
+        GetMetadata.Spec,
+        SetMetadata.Spec,
         Check.Spec,
         Close.Spec,
         Unselect.Spec,

@@ -75,7 +75,11 @@ public abstract record ImapEffect
     public sealed record Refresh(ModSeq AtLeast) : Question<OpenedFolder>;
 
     /// <param name="Octets">The number of bytes that the change adds, which must fit within the quota.</param>
-    public sealed record Change(MailboxChange Value, long Octets = 0) : Question<MailboxChanged>;
+    public sealed record Change(MailboxChange Value, long Octets = 0) : Question<MailboxChanged>
+    {
+        /// <summary>The change copies messages from another folder to Trash, which a full mailbox may do too.</summary>
+        internal bool IsCopyToTrash { get; init; }
+    }
 
     /// <summary>Sends one FETCH response per message. The driver writes them as it reads the messages.</summary>
     /// <param name="IsUtf8">The client accepts UTF-8 headers (RFC 6855 §3).</param>
@@ -93,12 +97,22 @@ public abstract record ImapEffect
 
     /// <summary>Finds the matching messages and groups them into threads (RFC 5256 §3).</summary>
     /// <param name="ByReferences">True for REFERENCES, and false for ORDEREDSUBJECT.</param>
-    public sealed record Thread(SearchKey.And Keys, FolderView View, bool ByReferences) : Question<Threads>;
+    public sealed record Thread(SearchKey.And Keys, FolderView View, bool ByReferences) : Question<Threads>
+    {
+        /// <summary>With <see cref="ByReferences"/>, selects REFS instead of REFERENCES.</summary>
+        internal bool IsRefs { get; init; }
+    }
 
     /// <summary>Finds the UIDs that have been expunged from the selected folder since a MODSEQ.</summary>
     public sealed record FindRemoved(FolderId Folder, ModSeq Since) : Question<RemovedUids>;
 
     public sealed record ShowQuota : Question<QuotaShown>;
+
+    /// <summary>Reads all annotations of a folder, or with null the user's server annotations (RFC 5464).</summary>
+    internal sealed record ReadAnnotations(FolderRow? Folder) : Question<Annotation[]>;
+
+    /// <summary>Sets or removes all of these annotations, or none.</summary>
+    internal sealed record WriteAnnotations(FolderRow? Folder, Annotation[] Entries) : Question<MailboxChanged>;
 }
 
 /// <summary>A message that was received as a literal and is not in any folder yet.</summary>
@@ -133,7 +147,7 @@ public sealed record Found(ImmutableArray<int> Places);
 /// <summary>Replaces the result of a search that exceeded its time limit.</summary>
 public sealed record OutOfTime;
 
-/// <summary>Keys of SORT (RFC 5256 §3).</summary>
+/// <summary>Keys of SORT (RFC 5256 §3, RFC 5957 §4).</summary>
 public enum SortField
 {
     Arrival,
@@ -143,6 +157,8 @@ public enum SortField
     Size,
     Subject,
     To,
+    DisplayFrom,
+    DisplayTo,
 }
 
 public readonly record struct SortKey(SortField Field, bool IsReverse);

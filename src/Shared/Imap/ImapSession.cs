@@ -404,7 +404,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// </summary>
     internal void RunAfterUpdates(byte[] command, ImapCommandSpec row, bool isUid, ImapArguments arguments)
     {
-        var isSaving = row.Verb == Commands.Search.Spec.Verb && Commands.Search.SavesResult(arguments);
+        var isSaving = row.Verb is "SEARCH" or "SORT" && Commands.Search.SavesResult(arguments);
         HasNews = false;
         Ask(
             new ImapEffect.Refresh(default),

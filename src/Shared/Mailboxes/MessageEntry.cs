@@ -39,6 +39,12 @@ public enum MessageTraits
 
     /// <summary>The redirect of this outbound copy is known not to be a loop, whatever its Delivered-To says.</summary>
     LoopChecked = 256,
+
+    /// <summary>
+    /// The spooled copy is for a tenant's archive. No script sees it, and no DSN names it. The flag is not kept after
+    /// delivery.
+    /// </summary>
+    ArchiveCopy = 512,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

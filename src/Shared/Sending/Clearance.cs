@@ -107,6 +107,11 @@ internal sealed record Clearance
                 var charge = isAlias && isFromInside && origin.User != default
                     ? ChargeOf(origin) : new(ChargeKind.BudgetOrDelay, route.Tenant, route.User);
                 return new(route, !keepsSender, signature, signer, PoolKind.Forward, charge);
+            case RouteKind.Archive:
+                // The copy has the null sender, so there is no envelope domain to rewrite or to sign for.
+                return new(
+                    route, false, origin.OwnsAuthor ? signature : SignatureKind.None, signer, PoolKind.Forward,
+                    new(ChargeKind.BudgetOrDelay, route.Tenant, default));
             case RouteKind.Return:
                 return new(
                     route, true, SignatureKind.None, default, PoolKind.Forward,

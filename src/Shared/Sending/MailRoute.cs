@@ -22,6 +22,9 @@ internal enum RouteKind
 
     /// <summary>Like <see cref="Forward"/>, by the Sieve script of the tenant or the host.</summary>
     TenantRedirect = 5,
+
+    /// <summary>The recipient is the tenant's archive, which gets a copy of all its mail.</summary>
+    Archive = 6,
 }
 
 /// <summary>The way from the address that the origin named to one remote recipient.</summary>
@@ -31,7 +34,8 @@ internal enum RouteKind
 internal readonly record struct MailRoute(
     RouteKind Kind, TenantId Tenant = default, AccountId User = default, bool HasCopy = false)
 {
-    public bool IsForward => Kind is RouteKind.Forward or RouteKind.ForwardToRelayHost or RouteKind.TenantRedirect;
+    public bool IsForward =>
+        Kind is RouteKind.Forward or RouteKind.ForwardToRelayHost or RouteKind.TenantRedirect or RouteKind.Archive;
 
     /// <summary>Further users who forward the message to the same recipient, and get no copy of it.</summary>
     public ImmutableArray<AccountId> OtherUsers

@@ -15,8 +15,8 @@ internal sealed class SealedRowException() : Exception("The body is sealed.");
 /// </summary>
 /// <param name="plain">On PostgreSQL, where another node may start sealing, it throws for a sealed row.</param>
 internal sealed class SealedBodyStore(
-    IBodyStore plain, BodyRows rows, SecretProtector secrets, InlineSealer inline, TimeProvider time, ILogger log)
-    : IBodyStore, ISealedBodies
+    IBodyStore plain, BodyRows rows, SecretProtector secrets, InlineSealer inline, TimeSpan unreferencedFor,
+    TimeProvider time, ILogger log) : IBodyStore, ISealedBodies
 {
     private volatile BodyRowReader? _reader;
     private volatile LocalStaging? _staging;
@@ -29,6 +29,8 @@ internal sealed class SealedBodyStore(
     public ILocalStaging? Staging => _staging;
 
     public BodyRows Rows => rows;
+
+    public RunningDownloads Downloads { get; } = new(rows, unreferencedFor, time);
 
     public SecretProtector Secrets => secrets;
 
@@ -47,21 +49,30 @@ internal sealed class SealedBodyStore(
     public ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken) =>
         plain.ExistsAsync(body, cancellationToken);
 
+    ValueTask<bool> IBodyStore.TryHoldAsync(BodyId body, CancellationToken cancellationToken) =>
+        Downloads.TryHoldAsync(body.Value, cancellationToken);
+
     public ValueTask<int> ReadAsync(
-        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
-        _reader?.ReadAsync(body.Value, offset, destination, cancellationToken) ?? OrSealedAsync(
+        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        Downloads.Note(body.Value, offset + destination.Length);
+        return _reader?.ReadAsync(body.Value, offset, destination, cancellationToken) ?? OrSealedAsync(
             plain.ReadAsync(body, offset, destination, cancellationToken),
             (body, offset, destination, cancellationToken),
             static (store, read) => store.ReadAsync(read.body, read.offset, read.destination, read.cancellationToken));
+    }
 
     public ValueTask<int> ReadMessageAsync(
         MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
-        CancellationToken cancellationToken) =>
-        _reader?.ReadMessageAsync(mailbox, number, body, destination, cancellationToken) ?? OrSealedAsync(
+        CancellationToken cancellationToken)
+    {
+        Downloads.Note(body.Value, destination.Length);
+        return _reader?.ReadMessageAsync(mailbox, number, body, destination, cancellationToken) ?? OrSealedAsync(
             plain.ReadMessageAsync(mailbox, number, body, destination, cancellationToken),
             (mailbox, number, body, destination, cancellationToken),
             static (store, read) => store.ReadMessageAsync(
                 read.mailbox, read.number, read.body, read.destination, read.cancellationToken));
+    }
 
     public ValueTask<int> ReadMessagesAsync(
         MailboxId mailbox, ReadOnlyMemory<MessageEntry> entries, Memory<byte> destination,

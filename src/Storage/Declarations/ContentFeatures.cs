@@ -1,3 +1,4 @@
+using MailCluster.Shared.Imap;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
@@ -45,6 +46,12 @@ internal static class ContentFeatures
             OfUser("keyword", "id").InFiles(Mail, "id name"),
             OfUser("more_keyword", "id").InFiles(Mail, "id name")),
         TextIndex,
+        new(
+            "IMAP metadata",
+            OfUser("annotation", "folder").Copied(
+                Authority.Tenant, Text("name", Annotation.NameLengthMax).Key(), Text("folder", 4000).Key(),
+                Bytes("value", 0, Annotation.ValueOctetsMax))
+                with { RowsMax = Annotation.CountMax }),
         new(
             "published calendars",
             OfUser("published_calendar", "collection").Copied(

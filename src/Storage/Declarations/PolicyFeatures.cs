@@ -1,3 +1,4 @@
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Sending;
 using MailCluster.Storage.References;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
@@ -33,6 +34,18 @@ internal static class PolicyFeatures
             OfUser("sieve_mark", "hash").Transient(Expires))
         {
             References = [ScriptReferences.Scripts],
+        },
+        new(
+            "expiry of Trash and Junk",
+            OfTenant("tenant_expiry").Copied(
+                Authority.Tenant, Number("trash_days", 1, FolderExpiryDays.Max).OrNull(),
+                Number("junk_days", 1, FolderExpiryDays.Max).OrNull())),
+        new(
+            "archive copy",
+            OfTenant("tenant_archive").Copied(
+                Authority.Tenant, Text("address") with { IsAddress = true }, Flag("is_remote")))
+        {
+            References = [ArchiveReferences.Address],
         },
         new("subjects in the trace", OfTenant("tenant_trace").Copied(Authority.Tenant)),
         new(

@@ -276,7 +276,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Mailboxes = new PostgresMailboxStore(pool);
         var engine = new PostgresSqlEngine(pool, feed, _time);
         var plain = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
-        var sealedBodies = new SealedBodyStore(plain, new(engine, isSqlite: false), Secrets, inline, _time, log);
+        var sealedBodies = new SealedBodyStore(
+            plain, new(engine, isSqlite: false), Secrets, inline, options.UnreferencedFor, _time, log);
         Bodies = sealedBodies;
         var removed = new RemovedStore(engine, options.Removed, _time);
         Directory = new TwoFormDirectory(new DirectoryStore(engine, removed, _time));

@@ -42,8 +42,8 @@ public sealed record PostgresStoreOptions
     /// <summary>The longest pause between two attempts to reach an unavailable database.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>How long an unreferenced body is kept, because a session may still be sending it.</summary>
-    public TimeSpan UnreferencedFor { get; init; } = TimeSpan.FromHours(24);
+    /// <summary>How long a body is kept after its last reference, and after the last read of a download.</summary>
+    public TimeSpan UnreferencedFor { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long the chunks of an incompletely received message are kept.</summary>
     public TimeSpan StagedFor { get; init; } = TimeSpan.FromHours(1);

@@ -52,7 +52,9 @@ public sealed class SqliteMailStore : IMailStore
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
         var engine = new SqliteSqlEngine(_readers, _lane, time);
-        var removed = new RemovedStore(engine, options.Removed, time);
+
+        // The sweeper knows all downloads of a single node, so the bodies of an erased user need not wait.
+        var removed = new RemovedStore(engine, options.Removed, time, erasedBodiesAge: options.UnreferencedFor);
         var folders = new FolderCache(new FolderStore(engine));
         var context = new WriterContext(
             options, new InlineSealer(), _lane, _wal, time, log, _metrics, removals, folders, new RecentBodies(), usage,
@@ -247,7 +249,8 @@ public sealed class SqliteMailStore : IMailStore
         var plain = new SqliteBodyStore(
             _readers, new LeasedIds(IdBlocks.Bodies, firstId, _lane.TryEnqueue), context.Removals, context.Bodies);
         var bodies = new SealedBodyStore(
-            plain, new(engine, isSqlite: true), Secrets, context.Sealer, context.Time, context.Log);
+            plain, new(engine, isSqlite: true), Secrets, context.Sealer, context.Options.UnreferencedFor,
+            context.Time, context.Log);
 
         // The plain store does not check for sealed rows, so it must not be used if there can be any.
         _ = _database.Scalar("SELECT has_sealed FROM body_store") == 0 ? null : bodies.Reader;

@@ -51,8 +51,8 @@ public sealed record SqliteStoreOptions
     /// <summary>How long a write waits while another program is writing to the database.</summary>
     public TimeSpan BusyPatience { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an unreferenced body is kept, because a session may still be sending it.</summary>
-    public TimeSpan UnreferencedFor { get; init; } = TimeSpan.FromHours(24);
+    /// <summary>How long a body is kept after its last reference, and after the last read of a download.</summary>
+    public TimeSpan UnreferencedFor { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long the chunks of an incompletely received message are kept.</summary>
     public TimeSpan StagedFor { get; init; } = TimeSpan.FromHours(1);

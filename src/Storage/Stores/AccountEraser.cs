@@ -7,7 +7,8 @@ namespace MailCluster.Storage.Stores;
 /// first transaction marks the account as <see cref="Erasing"/>. It can then no longer be restored, and the sweeper of
 /// any node finishes the job if it is interrupted.
 /// </summary>
-internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
+/// <param name="bodiesAge">The bodies count as unreferenced for this long already, so they are deleted sooner.</param>
+internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSpan bodiesAge)
 {
     /// <summary>The value of account.removed while the account is being erased.</summary>
     public const long Erasing = -1;
@@ -114,8 +115,8 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time)
                 await session.NumbersAsync(s_deleteMessages, -mailbox, limit - bodies.Length).ConfigureAwait(false));
         }
 
-        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        await MarkUnreferencedAsync(session, bodies.Select(body => (body, now))).ConfigureAwait(false);
+        var since = (time.GetUtcNow() - bodiesAge).ToUnixTimeMilliseconds();
+        await MarkUnreferencedAsync(session, bodies.Select(body => (body, since))).ConfigureAwait(false);
         return bodies.Length;
     }
 }

@@ -5,7 +5,9 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Removes, restores and erases users and domains, and lists removed messages (decision 31).</summary>
-internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, TimeProvider time) : IRemovedStore
+/// <param name="erasedBodiesAge">See <see cref="AccountEraser"/>.</param>
+internal sealed class RemovedStore(
+    ISqlEngine engine, RemovedKeeping keeping, TimeProvider time, TimeSpan erasedBodiesAge = default) : IRemovedStore
 {
     /// <summary>
     /// If removed users are not kept, a removal erases up to this many immediately. The sweeper does the rest.
@@ -33,7 +35,7 @@ internal sealed class RemovedStore(ISqlEngine engine, RemovedKeeping keeping, Ti
     /// </summary>
     private static readonly TimeSpan s_clockTolerance = TimeSpan.FromHours(1);
 
-    private readonly AccountEraser _eraser = new(engine, time);
+    private readonly AccountEraser _eraser = new(engine, time, erasedBodiesAge);
 
     private bool KeepsAccounts => keeping.AccountsFor > TimeSpan.Zero;
 

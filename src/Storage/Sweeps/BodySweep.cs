@@ -6,8 +6,8 @@ using MailCluster.Storage.Sqlite;
 namespace MailCluster.Storage.Sweeps;
 
 /// <summary>
-/// Deletes bodies that have been unreferenced for a day, and the chunks of incompletely received messages. Each method
-/// is one small transaction, which skips the rows that others have locked.
+/// Deletes bodies that nothing refers to and nobody reads, and the chunks of incompletely received messages. Each
+/// method is one small transaction, which skips the rows that others have locked.
 /// </summary>
 internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
 
     private const string Existing = "SELECT id FROM body WHERE id = ANY ($1)";
 
-    private const string WithoutReference =
+    internal const string WithoutReference =
         "SELECT b.id FROM body b WHERE b.id = ANY ($1) AND NOT EXISTS (SELECT 1 FROM message m WHERE m.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM body_tail t WHERE t.source = b.id)";
@@ -36,6 +36,14 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         if (due.Length == 0)
         {
             return (false, 0);
+        }
+
+        var read = due.Select(body => (Body: body, At: bodies.Downloads.LastRead(body) ?? 0))
+            .Where(static one => one.At > 0).ToArray();
+        if (read.Length > 0)
+        {
+            await AccountEraser.MarkUnreferencedAsync(session, read).ConfigureAwait(false);
+            due = [.. due.Except(read.Select(static one => one.Body))];
         }
 
         foreach (var body in IsSqlite ? due : [])
@@ -71,7 +79,7 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
                 .ConfigureAwait(false);
         }
 
-        return (skipped.Length < due.Length, messages.Length);
+        return (skipped.Length < due.Length + read.Length, messages.Length);
     }
 
     public async ValueTask<(bool IsMore, int Deleted)> DeleteStagedAsync(ISqlSession session)

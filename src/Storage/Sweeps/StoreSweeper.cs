@@ -41,6 +41,13 @@ internal sealed class StoreSweeper
         {
             FirstDelay = rarely,
         });
+        if (!bodies.Rows.IsSqlite)
+        {
+            Add(new("download-holds", JobScope.Node, RunningDownloads.PublishInterval, PublishDownloadsAsync)
+            {
+                FirstDelay = RunningDownloads.PublishInterval,
+            });
+        }
     }
 
     /// <summary>A job comes after those that leave work for it.</summary>
@@ -71,6 +78,12 @@ internal sealed class StoreSweeper
             .ConfigureAwait(false);
         await AccountEraser.MarkUnreferencedAsync(session, deleted).ConfigureAwait(false);
         return deleted.Length >= MessagesPerBatch;
+    }
+
+    private async Task<JobStep> PublishDownloadsAsync(string position, CancellationToken stop)
+    {
+        await _bodies.Downloads.PublishAsync(stop).ConfigureAwait(false);
+        return JobStep.Done;
     }
 
     private async Task<bool> DeleteBodiesAsync(CancellationToken stop)

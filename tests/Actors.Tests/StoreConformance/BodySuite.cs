@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Postgres;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -255,7 +256,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task A_body_is_deleted_a_day_after_its_last_reference()
+    public async Task A_body_is_deleted_ten_minutes_after_its_last_reference()
     {
         var alice = await Store.AddUserAsync("alice");
         var bob = await Store.AddUserAsync("bob");
@@ -266,14 +267,76 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(0, await Engine.SweepAsync(Store));
 
         await Store.CommitAsync(StoreSteps.Removal(bob, 9, 1));
-        Time.Move(TimeSpan.FromHours(23));
+        Time.Move(TimeSpan.FromMinutes(9));
         Assert.Equal(0, await Engine.SweepAsync(Store));
-        Assert.Equal(8, await Store.Bodies.ReadAsync(body.Body, 8_999_000, new byte[8], CancellationToken.None));
-        Time.Move(TimeSpan.FromHours(2));
+        Assert.Equal(8, await Store.Bodies.ReadAsync(body.Body, 0, new byte[8], CancellationToken.None));
+        Time.Move(TimeSpan.FromMinutes(2));
 
         Assert.Equal(1, await Engine.SweepAsync(Store));
         await Assert.ThrowsAsync<StoreUnavailableException>(
             async () => await Store.Bodies.ReadAsync(body.Body, 0, new byte[8], CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task An_erased_user_frees_the_space_at_once_on_a_single_node_and_in_minutes_in_a_cluster()
+    {
+        await Store.DeliverAsync(await Store.AddUserAsync("alice"), 1, "large");
+        await Store.Directory.RemoveAccountAsync("alice", "example.test", Token);
+        await Store.Removed.EraseAccountsAsync("alice", "example.test", Token);
+        Time.Move(TimeSpan.FromMinutes(Store is PostgresMailStore ? 10 : 0));
+
+        Assert.Equal(1, await Engine.SweepAsync(Store));
+    }
+
+    [Fact]
+    public async Task A_slow_download_outlives_the_erasure_of_its_user()
+    {
+        var (alice, octets, piece) = (await Store.AddUserAsync("alice"), new byte[400_000], new byte[100_000]);
+        new Random(1).NextBytes(octets);
+        var body = await StageAsync(octets, 10);
+        await Store.CommitAsync(body, StoreSteps.Message(alice, 1, body));
+        Assert.Equal(piece.Length, await ReadMessageAsync(alice, 1, body.Body, piece));
+        await Store.Directory.RemoveAccountAsync("alice", "example.test", Token);
+        await Store.Removed.EraseAccountsAsync("alice", "example.test", Token);
+
+        for (var offset = piece.Length; offset < octets.Length; offset += piece.Length)
+        {
+            Assert.Equal(0, await Engine.SweepAsync(Store));
+            if (Store is PostgresMailStore)
+            {
+                // The sweeper of another node knows only what the database says.
+                await CrashAsync();
+            }
+
+            Time.Move(TimeSpan.FromMinutes(9));
+            Assert.Equal(0, await Engine.SweepAsync(Store));
+            Assert.Equal(piece.Length, await Store.Bodies.ReadAsync(body.Body, offset, piece, Token));
+            Assert.Equal(octets[offset..(offset + piece.Length)], piece);
+        }
+
+        Time.Move(TimeSpan.FromMinutes(11));
+        Assert.Equal(1, await Engine.SweepAsync(Store));
+    }
+
+    [Fact]
+    public async Task An_export_holds_a_body_unless_it_is_due_for_deletion()
+    {
+        var (alice, bob) = (await Store.AddUserAsync("alice"), await Store.AddUserAsync("bob"));
+        var (held, late, shared) = (Store.Body("held"), Store.Body("late"), Store.Body("shared"));
+        await Store.CommitAsync(
+            held, late, shared, StoreSteps.Message(alice, 1, held), StoreSteps.Message(alice, 2, late),
+            StoreSteps.Message(alice, 3, shared), StoreSteps.Message(bob, 1, shared));
+        await Store.CommitAsync(StoreSteps.Removal(alice, 9, 1, 2, 3));
+
+        Time.Move(TimeSpan.FromMinutes(9));
+        Assert.True(await Store.Bodies.TryHoldAsync(held.Body, Token));
+        Time.Move(TimeSpan.FromMinutes(2));
+        Assert.False(await Store.Bodies.TryHoldAsync(late.Body, Token));
+        Assert.True(await Store.Bodies.TryHoldAsync(shared.Body, Token));
+        await CrashAsync();
+
+        Assert.Equal(1, await Engine.SweepAsync(Store));
+        Assert.Equal("held", await Store.TextAsync(held.Body));
     }
 
     [Fact]

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoExpiryArchiveMetadata +
         UndoUserMoves +
         UndoSwitches +
         UndoFormerNames +
@@ -29,6 +30,7 @@ internal static class LaterMigrations
         + "DROP TRIGGER count_inserted_spool; DROP TRIGGER count_deleted_spool; "
         + "DROP TRIGGER count_inserted_trace_block; DROP TRIGGER count_deleted_trace_block; "
         + "DROP TRIGGER count_updated_trace_block; "
+        + "DROP TRIGGER rename_annotations; DROP TRIGGER delete_annotations; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
@@ -41,6 +43,7 @@ internal static class LaterMigrations
         + "DROP FUNCTION count_released_objects CASCADE; "
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
         + "DROP TABLE write_receipt; "
+        + "DROP FUNCTION rename_annotations, delete_annotations CASCADE; "
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
 
     private const string UndoJobs =
@@ -58,6 +61,9 @@ internal static class LaterMigrations
         + "ALTER TABLE account DROP COLUMN contained; ALTER TABLE tenant DROP COLUMN switches_off; ";
 
     private const string UndoUserMoves = "DROP TABLE user_move; ";
+
+    private const string UndoExpiryArchiveMetadata =
+        "DROP TABLE tenant_expiry; DROP TABLE tenant_archive; DROP TABLE annotation; ";
 
     private const string UndoFormerNames = "DROP TABLE former_name; ";
 

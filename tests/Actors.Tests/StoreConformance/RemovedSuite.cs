@@ -171,11 +171,11 @@ public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal("text", await Store.TextAsync(body.Body));
 
         Time.Move(TimeSpan.FromDays(2));
-        await Engine.SweepAsync(Store);
+        var deleted = await Engine.SweepAsync(Store);
         Assert.Equal(DirectoryChange.NotFound, await RestoreAsync());
         Assert.Null(await Store.Mailboxes.LoadAsync(alice, Token));
-        Time.Move(TimeSpan.FromDays(2));
-        Assert.Equal(1, await Engine.SweepAsync(Store));
+        Time.Move(TimeSpan.FromMinutes(10));
+        Assert.Equal(1, deleted + await Engine.SweepAsync(Store));
         await Assert.ThrowsAsync<StoreUnavailableException>(() => Store.TextAsync(body.Body));
     }
 

@@ -67,6 +67,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("PUT", "tenants/t/quarantine", """{"enabled":false,"keepFor":"7d"}"""),
         ("PATCH", "tenants/t/switches", SwitchRoles.Change),
         ("PATCH", $"users/{Ann}/switches", SwitchRoles.Change),
+        ("PATCH", "tenants/t/expiry", MailboxRoles.Expiry),
+        ("PUT", "tenants/t/archive", MailboxRoles.Archive),
         ("PUT", "tenants/t/trace", """{"subjects":false}"""),
         ("POST", "domains/json.test/relay/test", """{"recipient":"old"}"""),
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),

@@ -208,6 +208,7 @@ internal static class RoleTable
         .. s_users,
         .. OnboardingRoles.Rows,
         .. SwitchRoles.Rows,
+        .. MailboxRoles.Rows,
         .. SieveRoles.Rows,
         .. s_host,
         .. PolicyRoles.Rows,

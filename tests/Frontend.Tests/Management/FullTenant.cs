@@ -61,7 +61,10 @@ internal sealed record FullTenant(string Name, string AppPassword)
             $"ann@{d}", "Work", ["mail"], MessageFlags.Seen, [.. Enumerable.Range(0, 70).Select(n => $"k{n}")]);
         using (var client = await node.LogInAsync($"ann@{d}"))
         {
-            await (await client.GetFolderAsync("Work", Cancelled)).SubscribeAsync(Cancelled);
+            var work = await client.GetFolderAsync("Work", Cancelled);
+            await work.SubscribeAsync(Cancelled);
+            await work.SetMetadataAsync([new(MetadataTag.PrivateComment, "Büro")], Cancelled);
+            await client.SetMetadataAsync([new(MetadataTag.PrivateComment, "")], Cancelled);
         }
 
         var phone =
@@ -131,6 +134,8 @@ internal sealed record FullTenant(string Name, string AppPassword)
     [
         $"tenant set {d} --max-users 9 --total-storage 50G --dmarc refuse",
         $"tenant trace-subjects {d} on",
+        $"tenant expiry {d} --trash 30d",
+        $"tenant archive {d} bob@{d}",
         $"quota set --tenant {d} --storage 9G --warning 70",
         $"quota set {d} --storage 8G --warning 80",
         $"quota set ann@{d} --storage 7G --warning 85",

@@ -6,6 +6,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Setup;
@@ -81,6 +82,18 @@ public sealed class InitTests : IDisposable
         Assert.False(File.Exists(Marker));
     }
 
+    [Theory]
+    [InlineData("4w", 28)]
+    [InlineData(null, null)]
+    public async Task Trash_and_junk_expire_only_on_request(string? expiry, int? days)
+    {
+        await _host.InitAsync(expiry is null ? [] : ["--expiry", expiry]);
+
+        await using var store = await _host.OpenStoreAsync();
+        var tenant = await store.Tenants.FindAsync("example.org", Cancelled);
+        Assert.Equal(new(days, days), await new FolderExpiryStore(store.Engine).ReadAsync(tenant!.Id, Cancelled));
+    }
+
     [Fact]
     public async Task It_prints_the_records_in_zone_syntax_with_a_labels_and_the_client_settings()
     {
@@ -120,6 +133,7 @@ public sealed class InitTests : IDisposable
     [InlineData("--data", "", ExitCode.Usage)]
     [InlineData("--acme", "http://ca.test/directory", ExitCode.Usage)]
     [InlineData("--acme-email", "ann@example.org", ExitCode.Usage)]
+    [InlineData("--expiry", "soon", ExitCode.Usage)]
     [InlineData("--key", "key.pem", ExitCode.Usage)]
     [InlineData("--data", "/dev/null/data", ExitCode.System)]
     [InlineData("--config", "/dev/null/mailcluster.json", ExitCode.System)]

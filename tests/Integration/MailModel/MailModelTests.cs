@@ -58,6 +58,8 @@ public sealed class MailModelTests
         Count("refused", result.Messages.Count(message => message.Accepted.Count == 0));
         Count("stored", result.Stored.Count);
         Count("sent", result.Sent.Count);
+        Count("archived here", result.Archived.Count(mail => mail.Sender is null));
+        Count("archived elsewhere", result.Archived.Count(mail => mail.Sender is not null));
         Count("queued", result.Queued.Count);
         Count("rewritten", result.Sent.Count(mail => mail.Sender!.StartsWith("SRS", StringComparison.Ordinal)));
         Count("replies", result.Sent.Count(mail => mail.Fields("Auto-Submitted").Any() && mail.Mentions("text-of-")));

@@ -79,6 +79,16 @@ internal sealed class ModelTenant(ModelHost host, char letter)
 
     public string Archive => $"archive-{letter}@{host.FarDomain}";
 
+    /// <summary>
+    /// The address of the setting "tenant archive": a remote one, a user who discards and answers all mail, or none.
+    /// </summary>
+    public string? Vault => ((host.Seed + letter) % 5) switch
+    {
+        0 => $"vault-{letter}@{host.FarDomain}",
+        1 => $"vault@{Domain}",
+        _ => null,
+    };
+
     /// <summary>The remote address that only this tenant's aliases name.</summary>
     public string FarAddress => $"alias-{letter}@{host.FarDomain}";
 
@@ -88,7 +98,7 @@ internal sealed class ModelTenant(ModelHost host, char letter)
     public bool WillBeSuspended { get; set; }
 
     public override string ToString() =>
-        $"{Domain}: wildcard={WildcardTarget} relay={HasRelayHost} archive={HasArchive} limit={Limit} "
+        $"{Domain}: wildcard={WildcardTarget} relay={HasRelayHost} archive={HasArchive} vault={Vault} limit={Limit} "
         + $"suspended later={WillBeSuspended}"
         + string.Concat(Aliases.Select(alias => $"\n  alias {alias.Key}: {string.Join(' ', alias.Value)}"))
         + string.Concat(Users.Select(user => $"\n  {user}"));

@@ -56,15 +56,18 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
 
     public List<string> Replies { get; } = [];
 
-    public string Text =>
+    /// <summary>Replaces the generated text.</summary>
+    public string? OwnText { get; private init; }
+
+    public string Text => OwnText ??
         $"Authentication-Results: {ModelNode.Name}; {ForgedResult}\r\n"
         + string.Concat(ForgedDeliveries.Select(address => $"Delivered-To: {address}\r\n"))
         + $"From: {From}\r\nTo: {string.Join(",\r\n ", host.Users.Select(user => user.Address))}\r\n"
         + $"Subject: {Token}\r\nMessage-ID: <{Token}@client.test>\r\nDate: Tue, 1 Dec 2026 10:00:00 +0000\r\n"
         + "\r\nHello.\r\n";
 
-    private IEnumerable<string> ForgedDeliveries =>
-        ForgesDeliveredTo ? [.. Recipients, .. host.Tenants.Select(tenant => tenant.Archive)] : [];
+    private IEnumerable<string> ForgedDeliveries => !ForgesDeliveredTo ? []
+        : [.. Recipients, .. host.Tenants.SelectMany(one => new[] { one.Archive, $"archive-copy@{one.Domain}" })];
 
     private string OutsideName => $"x.s{host.Seed}.m{number}";
 
@@ -104,6 +107,13 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         message.Sender = isBounce ? "" : message.From;
         return message;
     }
+
+    /// <summary>Returns a message whose sender passes SPF.</summary>
+    public static ModelMessage FromOutside(ModelHost host, int number, string[] recipients, string? text = null) =>
+        new(host, number, isSecondRound: false)
+        {
+            Sender = "x@pass.test", From = "x@pass.test", Recipients = recipients, OwnText = text,
+        };
 
     public override string ToString() =>
         $"{Token} by {Client} {User?.Address} MAIL <{Sender}> From {From} RCPT {string.Join(' ', Recipients)} "

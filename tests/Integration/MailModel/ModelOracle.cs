@@ -23,10 +23,19 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
             }
 
             CheckOutcomes(message, reach);
+            foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Vault is not null))
+            {
+                CheckVault(message, tenant, reach);
+            }
         }
 
         _message = null;
         CheckLimits();
+        foreach (SeenMail mail in result.Sent.Concat(result.Stored))
+        {
+            Require(!mail.Mentions("vault@") && !mail.Mentions("vault-"), "I9: no mail names an archive", mail);
+        }
+
         return _violations;
     }
 
@@ -284,6 +293,35 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
                     user.Script != ModelScript.Reject || !message.FailsSpf || CopiesOf(message, user) > 0,
                     "I13: mail that can be neither delivered nor bounced is kept", user);
             }
+        }
+    }
+
+    private void CheckVault(ModelMessage message, ModelTenant tenant, Destination[] reach)
+    {
+        SeenMail[] copies =
+            [.. result.Archived.Where(mail => mail.Recipient == tenant.Vault && mail.IsCopyOf(message))];
+        bool IsOwn(string address) => host.TenantOfDomain(ModelRoutes.DomainOf(address)) == tenant;
+        bool isNamed = message.Accepted.Count > 0 && (message.User?.Tenant == tenant || message.Accepted.Any(IsOwn)
+            || (message.Client == ModelClient.Host && IsOwn(message.Sender)));
+        bool isDelivered = result.Stored.Any(mail => IsOwn(mail.Recipient) && mail.IsCopyOf(message));
+        bool isSuspended = message.IsSecondRound && tenant.WillBeSuspended;
+        Require(
+            copies.Length > 0 || isSuspended || !(isNamed || isDelivered), "I14: the archive gets the tenant's mail",
+            tenant.Vault);
+        Require(
+            copies.Length <= 1 || reach.Any(found => found.IsRedirected), "I14: the archive gets one copy",
+            tenant.Vault);
+        foreach (SeenMail mail in copies)
+        {
+            Require(
+                isNamed || reach.Any(found => IsOwn(found.Address) || found.Forwarders.Contains(tenant)),
+                "I9: an archive gets only its tenant's mail", mail);
+            Require(mail.Sender is null or "", "I13: an archive copy has the null sender", mail);
+            Require(mail.Sender is null || !isSuspended, "I13: a suspended tenant forwards nothing", mail);
+            Require(
+                mail.Signers.All(
+                    signer => signer == ModelRoutes.DomainOf(message.From) && IsProved(message, message.From)),
+                "I12: an archive copy is signed only for a proved name", mail);
         }
     }
 

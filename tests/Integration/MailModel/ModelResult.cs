@@ -59,4 +59,8 @@ internal sealed record TraceEntry(string Event, string? Message, string? Mailbox
 /// <summary>Everything that can be seen from outside after the traffic of one seed.</summary>
 internal sealed record ModelResult(
     List<ModelMessage> Messages, List<SeenMail> Sent, List<SeenMail> Stored, List<QueueEntry> Queued,
-    List<TraceEntry> Trace);
+    List<TraceEntry> Trace)
+{
+    /// <summary>The mail for each <see cref="ModelTenant.Vault"/>, which is in neither of the other lists.</summary>
+    public List<SeenMail> Archived { get; init; } = [];
+}

@@ -54,7 +54,10 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/remove");
         }
 
-        return new(_messages, sent, stored, queued, trace);
+        List<SeenMail> archived = [.. sent.Concat(stored).Where(IsArchived)];
+        sent.RemoveAll(IsArchived);
+        stored.RemoveAll(IsArchived);
+        return new(_messages, sent, stored, queued, trace) { Archived = archived };
     }
 
     private static string ScriptOf(ModelUser user) =>
@@ -70,6 +73,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             ModelScript.DiscardAliasMail => "if envelope :localpart \"to\" \"info\" { discard; }",
             _ => string.Concat(Enumerable.Range(0, 9).Select(n => $"addheader \"X-{n}\" \"1\"; fileinto \"F{n}\";")),
         };
+
+    private bool IsArchived(SeenMail mail) => host.Tenants.Any(tenant => tenant.Vault == mail.Recipient);
 
     private Task<HttpContent> PutAsync(string path, object? body = null) => node.CallAsync(HttpMethod.Put, path, body);
 
@@ -119,6 +124,18 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         {
             string content = $"require \"copy\"; redirect :copy \"{tenant.Archive}\";";
             await PutAsync($"tenants/{tenant.Domain}/sieve/main", new { content, activate = true });
+        }
+
+        if (tenant.Vault is { } vault)
+        {
+            if (ModelRoutes.DomainOf(vault) == tenant.Domain)
+            {
+                await PutAsync($"users/{vault}", new { password = ModelNode.Password });
+                await PutAsync($"users/{vault}/sieve/main", new { content = "discard;", activate = true });
+                await PutAsync($"users/{vault}/reply", new { subject = "Away", text = vault });
+            }
+
+            await PutAsync($"tenants/{tenant.Domain}/archive", new { address = vault });
         }
 
         if (tenant.Limit is { } limit)

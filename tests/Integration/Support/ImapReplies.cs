@@ -4,7 +4,7 @@ namespace MailCluster.Integration.Support;
 
 /// <summary>
 /// Normalizes responses by removing what each server may choose: human-readable text, UIDVALIDITY, MODSEQs, ids, quotes
-/// around names, and the order of flags and items. Each FETCH or STATUS item and each capability becomes one line.
+/// around names, and the order of flags and items. Each item, annotation and capability becomes one line.
 /// </summary>
 internal static partial class ImapReplies
 {
@@ -27,6 +27,7 @@ internal static partial class ImapReplies
         {
             [_, var number, "FETCH", var items] => Pairs($"* {number} FETCH", items),
             [_, "STATUS", var name, var items] => Pairs($"* STATUS {name.Trim('"')}", items),
+            [_, "METADATA", var name, var entries] => Pairs($"* METADATA {name.Trim('"')}", entries),
             [_, "CAPABILITY" or "ENABLED", _, ..] => words.Skip(2).Select(word => $"* {words[1]} {word}"),
             [_, "LIST" or "LSUB" or "QUOTAROOT", ..] =>
                 [response.Replace("\"", "", StringComparison.Ordinal).TrimEnd()],

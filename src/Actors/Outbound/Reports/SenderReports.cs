@@ -56,6 +56,8 @@ public sealed class SenderReports(
     /// <inheritdoc cref="WriteAsync"/>
     internal async ValueTask<ReportMail> DraftAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
+        // An archive copy shares its body with the other copies, so it can fail together with them.
+        copies = [.. copies.Where(static copy => !copy.Row.IsArchiveCopy)];
         if (copies.Count == 0)
         {
             return ReportMail.None;

@@ -86,6 +86,11 @@ internal sealed class UnbouncedMail(
 
     private static bool MustBeKept(ReportedCopy copy, ReportMail bounce)
     {
+        if (copy.Row is { IsArchiveCopy: true, Remote.Clearance: not null })
+        {
+            return true;
+        }
+
         // A sender who has asked for no bounce (NOTIFY=NEVER) has accepted that the message may be lost.
         if (copy.Row.Remote!.Clearance is null || !copy.DsnOptions.WantsFailure)
         {

@@ -11,6 +11,7 @@ using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Frontend.Commands.Init;
@@ -153,6 +154,12 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
         {
             // The postmaster's account is created with the domain.
             Require(await directory.SetKeysAsync(request.User, request.Domain, credentials, CancellationToken.None));
+        }
+
+        if (request.ExpiryDays is { } days
+            && await directory.FindDomainAsync(request.Domain, CancellationToken.None) is { } created)
+        {
+            await new FolderExpiryStore(store.Engine).SetAsync(created.Tenant, new(days, days), CancellationToken.None);
         }
 
         // The keys sign at once. Until their records are published, receivers treat the mail as unsigned (RFC 6376

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Expiry;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Users;
@@ -58,12 +59,20 @@ internal sealed class InitQuestions(Terminal terminal)
         Description = "The address at which the CA of --acme can contact you.",
     };
 
+    private readonly Option<string?> _expiry = new("--expiry")
+    {
+        HelpName = "days",
+        Description = "Removes the tenant's messages from Trash and Junk after this many days there. Default: none.",
+    };
+
     public void AddTo(Command command)
     {
         foreach (var option in (Option[])[_host, _domain, _tenant, _user, _password, _passwordStdin, _acme, _acmeEmail])
         {
             command.Add(option);
         }
+
+        command.Add(_expiry);
     }
 
     /// <exception cref="CommandException">An answer is missing or invalid.</exception>
@@ -92,9 +101,13 @@ internal sealed class InitQuestions(Terminal terminal)
         var acme = ReadAcme(arguments, asks: missing.Count > 0 && !hasCertificate);
         var email = Answer(arguments, _acmeEmail, null, "", text => acme is null ? "it needs --acme"
             : AcmeOptions.IsEmail(text) ? null : "give one mail address in ASCII");
+        var expiry = Answer(
+            arguments, _expiry, missing.Count > 0 ? "Days until mail is removed from Trash and Junk" : null, "none",
+            static text => ExpiryOperations.TryParseDays(text, out _) ? null : $"give {ExpiryOperations.Forms}");
         return new(host, domain, tenant, user, password ?? GeneratedPassword.Make(), password is null)
         {
             AcmeUrl = acme, AcmeEmail = email.Length > 0 ? email : null,
+            ExpiryDays = ExpiryOperations.TryParseDays(expiry, out var days) ? days : null,
         };
     }
 

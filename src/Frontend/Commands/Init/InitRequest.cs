@@ -11,5 +11,8 @@ internal sealed record InitRequest(
 
     public string? AcmeEmail { get; init; }
 
+    /// <summary>The days that messages stay in Trash and Junk, or null to keep them.</summary>
+    public int? ExpiryDays { get; init; }
+
     public string Address => $"{User}@{Domain}";
 }

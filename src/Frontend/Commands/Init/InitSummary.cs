@@ -39,6 +39,11 @@ internal static class InitSummary
         yield return $"  Data directory  {options.Node.DataDirectory}";
         yield return $"  Tenant          {request.Tenant}";
         yield return $"  Domain          {request.Domain}";
+        if (request.ExpiryDays is { } days)
+        {
+            yield return $"  Trash and Junk  messages are removed after {days} {(days == 1 ? "day" : "days")}";
+        }
+
         if (options.Store.MasterKeyFile is { } key)
         {
             yield return $"  Master key      {key}";

@@ -246,6 +246,12 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             case ImapEffect.ShowQuota:
                 Ask(() => ShowQuotaAsync(mailbox));
                 break;
+            case ImapEffect.ReadAnnotations read:
+                Ask(() => services.Annotations.ReadAsync(mailbox, read.Folder));
+                break;
+            case ImapEffect.WriteAnnotations write:
+                Ask(() => services.Annotations.WriteAsync(mailbox, write.Folder, write.Entries));
+                break;
             default:
                 throw new System.Diagnostics.UnreachableException();
         }
@@ -421,8 +427,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private async ValueTask<MailboxChanged?> ChangeAsync(MailboxId mailbox, ImapEffect.Change change)
     {
-        if (change.Octets > 0 && !await services.Quotas.HasRoomAsync(mailbox, change.Octets, CancellationToken.None)
-            .ConfigureAwait(false))
+        if (change.Octets > 0 && !await (change.IsCopyToTrash
+            ? services.Quotas.HasRoomInTrashAsync(mailbox, change.Octets, CancellationToken.None)
+            : services.Quotas.HasRoomAsync(mailbox, change.Octets, CancellationToken.None)).ConfigureAwait(false))
         {
             return new(ChangeOutcome.OverQuota);
         }

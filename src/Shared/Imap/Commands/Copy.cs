@@ -37,7 +37,7 @@ internal static class Copy
         {
             ImmutableArray<FolderMessage> messages =
                 [.. selection.Find(set, isUid).Select(index => selection.View[index])];
-            Folders.Find(session, name, folder => Put(session, messages, folder.Id, isMove, attempt: 1), "TRYCREATE");
+            Folders.Find(session, name, folder => Put(session, messages, folder, isMove, attempt: 1), "TRYCREATE");
         }
     }
 
@@ -61,13 +61,13 @@ internal static class Copy
     }
 
     private static void Put(
-        ImapSession session, ImmutableArray<FolderMessage> named, FolderId to, bool isMove, int attempt) =>
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderRow to, bool isMove, int attempt) =>
         session.Ask(
             new ImapEffect.Refresh(default),
             opened => Put(session, named, opened.View ?? session.Selection!.View, to, isMove, attempt));
 
     private static void Put(
-        ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderId to, bool isMove,
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderRow to, bool isMove,
         int attempt)
     {
         ImmutableArray<FolderMessage> messages = [.. Current(named, view, isMove)];
@@ -78,10 +78,12 @@ internal static class Copy
             return;
         }
 
-        var put = isMove ? Moving(messages, view, to)
-            : new MailboxChange.Put(to, [.. messages.Select(message => Of(message, view))]);
+        var put = isMove ? Moving(messages, view, to.Id)
+            : new MailboxChange.Put(to.Id, [.. messages.Select(message => Of(message, view))]);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
-        session.Ask(new ImapEffect.Change(put, octets), changed =>
+        var isToTrash = to.Id != view.Folder
+            && string.Equals(to.SpecialUse, SpecialUses.Trash, StringComparison.OrdinalIgnoreCase);
+        session.Ask(new ImapEffect.Change(put, octets) { IsCopyToTrash = isToTrash }, changed =>
         {
             var code = CopyUid(messages, changed.PartsMade(messages.Length));
             if (isMove && code is not null)

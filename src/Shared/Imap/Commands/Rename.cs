@@ -51,7 +51,8 @@ internal static class Rename
             {
                 if (changed.Outcome == ChangeOutcome.Done)
                 {
-                    Folders.Find(session, to, empty => EmptyInbox(session, empty.Id, attempt: 1));
+                    Folders.Find(session, to, empty => SetMetadata.CopyFromInbox(
+                        session, folders.Find(from)!, empty, () => EmptyInbox(session, empty.Id, attempt: 1)));
                 }
                 else
                 {

@@ -16,7 +16,7 @@ internal static class Search
         };
 
     [Flags]
-    private enum Results
+    internal enum Results
     {
         None = 0,
         Min = 1,
@@ -38,29 +38,57 @@ internal static class Search
 
     private static void Execute(ImapSession session, ref ImapArguments arguments, bool isUid)
     {
-        if (!TryTakeResults(ref arguments, out var results))
+        if (TakeResults(session, ref arguments) is not { } results)
         {
-            session.Bad("Invalid RETURN options; use MIN, MAX, ALL, COUNT or SAVE");
             return;
         }
 
-        var selection = session.Selection!;
-        var view = selection.View;
-        var errors = session.ProtocolErrors;
-        var program = TakeProgram(session, ref arguments, hasCharset: arguments.TryTakeWord("CHARSET"u8));
+        var view = session.Selection!.View;
+        var hasCharset = arguments.TryTakeWord("CHARSET"u8);
+        if (TakeProgram(session, ref arguments, results, hasCharset) is var (keys, asksModSeq))
+        {
+            results = results == Results.None && session.IsRevision2 ? Results.All : results;
+            session.Ask(
+                new ImapEffect.Search(keys, view), Responder(session, Spec.Verb, results, isUid, asksModSeq));
+        }
+    }
+
+    /// <summary>Parses the RETURN options of SEARCH or SORT, if any. Returns null if an error reply was sent.</summary>
+    public static Results? TakeResults(ImapSession session, ref ImapArguments arguments)
+    {
+        if (TryTakeResults(ref arguments, out var results))
+        {
+            return results;
+        }
+
+        session.Bad("Invalid RETURN options; use MIN, MAX, ALL, COUNT or SAVE");
+        return null;
+    }
+
+    /// <summary>Parses the search keys of a command that may save its result.</summary>
+    public static (SearchKey.And Keys, bool AsksModSeq)? TakeProgram(
+        ImapSession session, ref ImapArguments arguments, Results results, bool hasCharset)
+    {
+        var (selection, errors) = (session.Selection!, session.ProtocolErrors);
+        var program = TakeProgram(session, ref arguments, hasCharset);
         if ((results & Results.Save) != 0 && errors == session.ProtocolErrors)
         {
             // A search that ends in NO clears the saved result; a BAD one leaves it unchanged (RFC 5182 §2.1).
             selection.SavedUids = new([]);
         }
 
-        if (program is not var (keys, asksModSeq))
-        {
-            return;
-        }
+        return program;
+    }
 
-        var tag = session.Tag;
-        session.Ask(new ImapEffect.Search(keys, view), found =>
+    /// <summary>
+    /// Returns the action that completes SEARCH or SORT. MIN and MAX are the first and the last message in the order of
+    /// the result (RFC 5267 §3.1).
+    /// </summary>
+    public static Action<Found> Responder(
+        ImapSession session, string verb, Results results, bool isUid, bool asksModSeq)
+    {
+        var (selection, view, tag) = (session.Selection!, session.Selection!.View, session.Tag);
+        return found =>
         {
             var chosen = Chosen(results, found.Places);
             var modSeq = asksModSeq && !chosen.IsEmpty ? chosen.Max(index => view[index].ModSeq.Value) : 0;
@@ -68,21 +96,21 @@ internal static class Search
                 [.. found.Places.Select(index => isUid ? view[index].Uid.Value : (uint)index + 1)];
             if ((results & Results.Save) != 0)
             {
-                selection.SavedUids = new([.. chosen.Select(index => (view[index].Uid.Value, view[index].Uid.Value))]);
+                selection.SavedUids =
+                    new([.. chosen.Order().Select(index => (view[index].Uid.Value, view[index].Uid.Value))]);
             }
 
-            if (results == Results.None && !session.IsRevision2)
+            if (results == Results.None)
             {
-                WriteResults(session, numbers, modSeq);
+                WriteResults(session, verb, numbers, modSeq);
             }
             else if (results != Results.Save)
             {
-                results = results == Results.None ? Results.All : results;
                 WriteResults(session, numbers, modSeq, results, $"(TAG \"{tag}\"){(isUid ? " UID" : "")}");
             }
 
-            session.Ok("SEARCH completed");
-        });
+            session.Ok($"{verb} completed");
+        };
     }
 
     /// <summary>Parses the charset name of SEARCH, SORT or THREAD. Returns false if an error reply was sent.</summary>
@@ -201,9 +229,9 @@ internal static class Search
         return arguments.TryTakeSpace();
     }
 
-    private static void WriteResults(ImapSession session, uint[] numbers, long modSeq)
+    private static void WriteResults(ImapSession session, string verb, uint[] numbers, long modSeq)
     {
-        session.Output.Say("* SEARCH");
+        session.Output.Say("* " + verb);
         foreach (var number in numbers)
         {
             session.Output.Say(" ");

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Imap.Commands;
 
-/// <summary>SORT. RFC 5256 §3: "SORT" SP "(" sort-key *(SP sort-key) ")" SP charset SP search-key.</summary>
+/// <summary>
+/// SORT. RFC 5256 §3, RFC 5267 §3: "SORT" [search-return-opts] SP "(" sort-key *(SP sort-key) ")" SP charset SP
+/// search-key. With RETURN, the response is ESEARCH.
+/// </summary>
 internal static class Sort
 {
     public static readonly ImapCommandSpec Spec =
@@ -20,31 +23,23 @@ internal static class Sort
 
     private static void Execute(ImapSession session, ref ImapArguments arguments, bool isUid)
     {
+        if (Search.TakeResults(session, ref arguments) is not { } results)
+        {
+            return;
+        }
+
         if (TryTakeOrder(ref arguments) is not { } order || !arguments.TryTakeSpace())
         {
             session.Bad("SORT takes a list of keys");
             return;
         }
 
-        if (Search.TakeProgram(session, ref arguments) is not var (keys, asksModSeq))
+        if (Search.TakeProgram(session, ref arguments, results, hasCharset: true) is var (keys, asksModSeq))
         {
-            return;
+            session.Ask(
+                new ImapEffect.Sort(keys, session.Selection!.View, order),
+                Search.Responder(session, Spec.Verb, results, isUid, asksModSeq));
         }
-
-        var view = session.Selection!.View;
-        session.Ask(new ImapEffect.Sort(keys, view, order), found =>
-        {
-            session.Output.Say("* SORT");
-            foreach (var index in found.Places)
-            {
-                session.Output.Say($" {(isUid ? view[index].Uid.Value : (uint)index + 1)}");
-            }
-
-            // If the search used MODSEQ, the response includes the highest one (RFC 7162 §3.1.9).
-            session.Output.Say(asksModSeq && !found.Places.IsEmpty
-                ? $" (MODSEQ {found.Places.Max(index => view[index].ModSeq.Value)})\r\n" : "\r\n");
-            session.Ok("SORT completed");
-        });
     }
 
     private static ImmutableArray<SortKey>? TryTakeOrder(ref ImapArguments arguments)

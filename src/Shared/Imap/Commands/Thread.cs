@@ -21,10 +21,11 @@ internal static class Thread
 
     private static void Execute(ImapSession session, ref ImapArguments arguments, bool isUid)
     {
-        var byReferences = arguments.TryTakeWord("REFERENCES"u8);
+        var isRefs = arguments.TryTakeWord("REFS"u8);
+        var byReferences = isRefs || arguments.TryTakeWord("REFERENCES"u8);
         if ((!byReferences && !arguments.TryTakeWord("ORDEREDSUBJECT"u8)) || !arguments.TryTakeSpace())
         {
-            session.Bad("THREAD takes REFERENCES or ORDEREDSUBJECT");
+            session.Bad("THREAD takes REFERENCES, REFS or ORDEREDSUBJECT");
             return;
         }
 
@@ -34,7 +35,7 @@ internal static class Thread
         }
 
         var view = session.Selection!.View;
-        session.Ask(new ImapEffect.Thread(keys, view, byReferences), threads =>
+        session.Ask(new ImapEffect.Thread(keys, view, byReferences) { IsRefs = isRefs }, threads =>
         {
             session.Output.Say(threads.Roots.IsEmpty ? "* THREAD" : "* THREAD ");
             foreach (var root in threads.Roots)

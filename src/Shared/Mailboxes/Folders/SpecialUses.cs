@@ -7,5 +7,7 @@ public static class SpecialUses
 {
     public const string Junk = "\\Junk";
 
-    public static readonly ImmutableArray<string> All = ["\\Archive", "\\Drafts", Junk, "\\Sent", "\\Trash"];
+    internal const string Trash = "\\Trash";
+
+    public static readonly ImmutableArray<string> All = ["\\Archive", "\\Drafts", Junk, "\\Sent", Trash];
 }

@@ -1,0 +1,239 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
+using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
+using MailCluster.Shared.Tracing;
+using Microsoft.Extensions.Logging;
+
+namespace MailCluster.Actors.Delivery;
+
+/// <summary>Where a tenant's archive copies go.</summary>
+/// <param name="IsRemote">False for a user of the tenant. Copies then stay here even if the domain is removed.</param>
+/// <param name="Domain">A domain of the tenant, in whose name the copies are forwarded.</param>
+internal sealed record ArchiveTarget(TenantId Tenant, string Address, bool IsRemote, string Domain = "");
+
+/// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
+internal interface IArchiveStore
+{
+    /// <summary>The ids of the tenants that have an archive.</summary>
+    OwnerCache Tenants { get; }
+
+    ValueTask<ArchiveTarget?> FindAsync(TenantId tenant);
+}
+
+/// <summary>The archive copies of one message.</summary>
+/// <param name="Rows">They must be committed with the message.</param>
+/// <param name="Events">The trace events, also of the copies that are not made.</param>
+/// <param name="Returned">The digest of a message that claims to come from an archive, or null.</param>
+internal sealed record ArchivePlan(ImmutableArray<SpoolRow> Rows, List<TraceEvent> Events, string? Returned);
+
+/// <summary>
+/// Adds a spool row for the archive of each tenant that sends or receives a message (decision 67). The row has the null
+/// sender, so nothing that happens to it reaches the message's sender.
+/// </summary>
+/// <remarks>The asynchronous methods throw <see cref="StoreUnavailableException"/>.</remarks>
+internal sealed class ArchiveCopies(
+    IArchiveStore store, AccountDirectory directory, MailboxOwners owners, ArchiveLoops loops, ISpoolStore spool,
+    MailTrace trace, TimeProvider time, ILoggerFactory logs)
+{
+    /// <summary>The local part that names the forwarder in the trace and in Delivered-To. It needs no user.</summary>
+    public const string Forwarder = "archive-copy";
+
+    private const int LoggedMax = 10_000;
+
+    private const MessageTraits KeptTraits =
+        MessageTraits.Binary | MessageTraits.Utf8Header | MessageTraits.SenderChecked;
+
+    private readonly ILogger _log = logs.CreateLogger("MailCluster.Delivery");
+
+    // Limits the log to one line in an hour for each tenant.
+    private readonly BoundedCache<TenantId, bool> _logged = new(LoggedMax, TimeSpan.FromHours(1), time);
+
+    /// <summary>False if it is known without I/O that no tenant has an archive.</summary>
+    public bool MayBeUsed => store.Tenants.MayBeUsed;
+
+    /// <summary>Returns why the tenant's copies cannot go to this address now, or null if they can.</summary>
+    public async ValueTask<string?> FindProblemAsync(ArchiveTarget target) => (await ResolveAsync(target)).Problem;
+
+    /// <summary>Returns null if none of the message's tenants has an archive.</summary>
+    public async ValueTask<ArchivePlan?> PlanAsync(AcceptedMessage message)
+    {
+        if (!await store.Tenants.IsUsedAsync() || await TargetsAsync(await TenantsOfAsync(message)) is not [_, ..] all)
+        {
+            return null;
+        }
+
+        var envelope = message.Envelope;
+        var original = new SpoolRow(
+            default, default, message.Body, checked((uint)message.Octets), message.WireOctets,
+            new("", "", envelope.Body, envelope.SmtpUtf8, null) { Origin = message.Origin }, time.GetUtcNow(), 0, null,
+            null, message.Traits);
+        var returned = await loops.DigestIfReturnedAsync(message);
+        var (rows, events) = (ImmutableArray.CreateBuilder<SpoolRow>(), new List<TraceEvent>());
+        foreach (var target in all)
+        {
+            var (mailbox, problem) = await ResolveAsync(target);
+            var row = RowOf(original, target, mailbox, envelope.RequiresTls);
+            if (problem is null && returned is not null && target.IsRemote && loops.WasArchived(returned))
+            {
+                problem = "the same message has come back from the archive before";
+            }
+
+            if (problem is null)
+            {
+                rows.Add(row);
+                events.Add(SpoolSender.EventOf(row, TraceKind.Waiting, "queued for the archive"));
+            }
+            else
+            {
+                events.Add(Skipped(original, target, problem));
+            }
+        }
+
+        return new(rows.DrainToImmutable(), events, returned);
+    }
+
+    /// <summary>Returns the copies for the other tenants that a script's redirect leads into.</summary>
+    /// <param name="copy">The redirected message.</param>
+    /// <param name="planned">The rows that the same delivery already adds.</param>
+    public async ValueTask<List<SpoolRow>> OfRedirectAsync(
+        SpoolRow copy, RecipientVerdict.Local to, TenantId from, List<SpoolRow> planned)
+    {
+        List<SpoolRow> rows = [];
+        var tenants = await TenantsOfAsync(SmtpAddress.Read(copy.Envelope.Recipient), to.Mailboxes, to.Elsewhere);
+        foreach (var target in await TargetsAsync(tenants.Where(tenant => tenant != from)))
+        {
+            var (mailbox, problem) = await ResolveAsync(target);
+            if (problem is not null)
+            {
+                trace.Add(Skipped(copy, target, problem));
+            }
+            else if (!planned.Exists(row => row.IsArchiveCopy && row.Envelope.Recipient == target.Address))
+            {
+                rows.Add(RowOf(copy, target, mailbox, requiresTls: false));
+            }
+        }
+
+        return rows;
+    }
+
+    public void Committed(ArchivePlan plan)
+    {
+        plan.Events.ForEach(what => trace.Add(what));
+        if (plan.Returned is { } digest)
+        {
+            loops.Archived(digest);
+        }
+    }
+
+    private static string DomainOf(string address) => address[(address.LastIndexOf('@') + 1)..];
+
+    /// <summary>The envelope sender counts only for a RelayFrom host, because anybody else can forge it.</summary>
+    private async ValueTask<List<TenantId>> TenantsOfAsync(AcceptedMessage message)
+    {
+        List<TenantId> tenants = [message.Origin.Tenant];
+        if (message is { Origin.Kind: OriginKind.Host, Envelope.From.Domain: { } domain })
+        {
+            tenants.Add(await directory.FindTenantAsync(domain, CancellationToken.None) ?? default);
+        }
+
+        foreach (var to in message.Envelope.Recipients)
+        {
+            tenants.AddRange(await TenantsOfAsync(to.Path, to.Mailboxes, to.Elsewhere));
+        }
+
+        // These are the copies for junk folders and the quarantine.
+        foreach (var row in message.ExtraRows)
+        {
+            var address = SmtpAddress.Read(row.Remote?.ForwardedBy ?? row.Envelope.Recipient);
+            tenants.AddRange(await TenantsOfAsync(address, row.Mailbox == default ? [] : [row.Mailbox], []));
+        }
+
+        return tenants;
+    }
+
+    private async ValueTask<List<TenantId>> TenantsOfAsync(
+        SmtpPath address, ImmutableArray<MailboxId> mailboxes, ImmutableArray<RemoteTarget> remote)
+    {
+        List<TenantId> tenants =
+        [
+            await directory.FindTenantAsync(address, CancellationToken.None) ?? default,
+            .. remote.Select(static target => target.Route.Tenant),
+        ];
+        foreach (var mailbox in mailboxes)
+        {
+            tenants.Add((await owners.FindAsync(mailbox))?.Tenant ?? default);
+        }
+
+        return tenants;
+    }
+
+    private async ValueTask<List<ArchiveTarget>> TargetsAsync(IEnumerable<TenantId> tenants)
+    {
+        List<ArchiveTarget> targets = [];
+        foreach (var tenant in await store.Tenants.FilterAsync(tenants.Select(static id => id.Value)))
+        {
+            if (await store.FindAsync(new(tenant)) is { } target)
+            {
+                targets.Add(target);
+            }
+        }
+
+        return targets;
+    }
+
+    /// <summary>A local copy goes to the user's own mailbox, whatever the user's forwarding or status is.</summary>
+    private async ValueTask<(MailboxId Mailbox, string? Problem)> ResolveAsync(ArchiveTarget target)
+    {
+        if (target.IsRemote && !await directory.IsOursAsync(DomainOf(target.Address), CancellationToken.None))
+        {
+            return (default, null);
+        }
+
+        return await directory.FindLoginAsync(target.Address, CancellationToken.None) is { } user
+            && user.Tenant == target.Tenant
+            ? (user.Id.Mailbox, null) : (default, $"{target.Address} is not a user of the tenant");
+    }
+
+    private SpoolRow RowOf(SpoolRow original, ArchiveTarget target, MailboxId mailbox, bool requiresTls)
+    {
+        var envelope = original.Envelope;
+        var queue = new QueueKey(DomainName.ToAscii(DomainOf(target.Address)), target.Tenant);
+        var remote = new RemoteTarget(target.Address, queue, $"{Forwarder}@{target.Domain}")
+        {
+            Route = new(RouteKind.Archive, target.Tenant),
+        };
+        var isUtf8 = envelope.SmtpUtf8 || !System.Text.Ascii.IsValid(target.Address);
+        return new(
+            spool.NextId(), mailbox, original.Body, original.Octets, original.WireOctets,
+            new("", target.Address, envelope.Body, isUtf8, null)
+            {
+                Origin = envelope.Origin, Wishes = new(NotifyOn.Never),
+            },
+            original.Queued, 0, DateTimeOffset.UnixEpoch, null,
+            (original.Traits & KeptTraits) | MessageTraits.ArchiveCopy
+                | (mailbox == default ? MessageTraits.LoopChecked : MessageTraits.None))
+        {
+            Remote = mailbox != default ? null
+                : RemoteCopy.For(envelope.Origin!, remote, requiresTls ? SpoolMarks.RequiresTls : SpoolMarks.None),
+        };
+    }
+
+    private TraceEvent Skipped(SpoolRow original, ArchiveTarget target, string problem)
+    {
+        if (!_logged.TryGet(target.Tenant, out _))
+        {
+            _logged.Set(target.Tenant, true);
+            DeliveryLog.NotArchived(_log, original.Body.Value, target.Domain, problem);
+        }
+
+        return new(
+            default, TraceKind.Removed, original.Body, default, original.Octets, "", "", $"{Forwarder}@{target.Domain}",
+            "", $"not archived: {problem}");
+    }
+}

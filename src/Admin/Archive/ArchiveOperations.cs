@@ -1,0 +1,50 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Archive;
+
+/// <summary>Manages the address that gets a copy of a tenant's incoming and outgoing mail.</summary>
+internal sealed class ArchiveOperations(
+    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets)
+{
+    private const string What = "The archive address";
+
+    public Task<Outcome<ArchiveView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<ArchiveView>(async tenant =>
+            await store.FindAsync(tenant.Id) is { } target
+                ? new ArchiveView(target.Address, await copies.FindProblemAsync(target)) : new ArchiveView(null, null));
+
+    public Task<Refusal?> SetAsync(Caller caller, string name, string address, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
+        {
+            if (!MailAddressText.TrySplitNew(address, false, out var localPart, out var domain, out var fault))
+            {
+                return Refusal.Invalid(What, fault);
+            }
+
+            var target = new ArchiveTarget(
+                tenant.Id, $"{localPart}@{domain}", !await directory.IsOursAsync(domain, cancellationToken));
+            if (await copies.FindProblemAsync(target) is not null)
+            {
+                return Refusal.Invalid(What, "Use a user of this tenant, or an address at another server.");
+            }
+
+            caller.Warn(target.IsRemote ? await targets.WarningAsync(caller, target.Address, cancellationToken) : null);
+            using var audit = caller.Audit("archive.set", tenant.Id, tenant.Name)
+                .Set("address", (await store.FindAsync(tenant.Id))?.Address, target.Address);
+            await store.SetAsync(tenant.Id, target, cancellationToken);
+            return (Refusal?)null;
+        });
+
+    public Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
+        {
+            using var audit = caller.Audit("archive.remove", tenant.Id, tenant.Name)
+                .Set("address", (await store.FindAsync(tenant.Id))?.Address, null);
+            await store.SetAsync(tenant.Id, null, cancellationToken);
+            return (Refusal?)null;
+        });
+}
