@@ -27,6 +27,7 @@ using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Passes;
 using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Pools;
 using MailCluster.Admin.Provisioning;
@@ -129,6 +130,7 @@ internal static class AdminFeatures
         new([typeof(DirectoryOperations)], DirectoryEndpoints.Map, () => DirectoryJson.Default, DirectoryCommand.AddTo),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,
             () => UploadJson.Default, null),
+        new([typeof(PassOperations), typeof(ImportMarkStore)], PassEndpoints.Map, () => PassJson.Default, null),
         new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueFailures)], QueueEndpoints.Map,
             () => QueueJson.Default, QueueCommand.AddTo),
         new([typeof(JunkControlOperations)], JunkControlEndpoints.Map, () => JunkControlJson.Default,

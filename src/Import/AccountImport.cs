@@ -1,59 +1,88 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Uploads;
-using MailCluster.Frontend.Admin;
+using MailCluster.Admin.Passes;
+using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import;
 
-/// <summary>Imports the folders of one mailbox into a node, one by one, and creates any that are missing.</summary>
+/// <summary>
+/// Runs one pass over a mailbox of another server. It lists the whole source, compares it with the marks of earlier
+/// passes, and then sends only the differences.
+/// </summary>
 internal sealed class AccountImport(AdminClient client, TimeProvider time, ImportReport report)
 {
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
+    private readonly PassClient _node = new(client, time, report.Mailbox);
 
-    /// <summary>How long temporary failures are retried. This is long enough for a node to restart.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    /// <summary>Set if the pass is to find the deletions at the source, for <see cref="Deletions"/>.</summary>
+    public bool IsMirror { get; init; }
 
-    private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/folders";
+    /// <summary>What a mirror has to delete after the pass. Null if the source's listing was not complete.</summary>
+    public MirrorDeletions? Deletions { get; private set; }
 
+    /// <summary>Runs the pass, or only counts its changes in a dry run. The report gets the results.</summary>
     /// <param name="progress">Receives the progress so far, in the units of the sources' totals.</param>
     /// <exception cref="CommandException">The node refuses a request or does not answer.</exception>
     public async Task RunAsync(
         IReadOnlyList<SourceFolder> folders, Action<long> progress, CancellationToken cancellationToken)
     {
-        var behind = 0L;
-        IReadOnlyList<FolderImageView> places = [];
-        foreach (var folder in folders)
+        var here = await _node.ListFoldersAsync(cancellationToken);
+        if (IsMirror && here.IsMoveFinished)
         {
-            if (!await TryReadAsync(folder, report, folder.Messages.OpenAsync(cancellationToken)))
-            {
-                behind += folder.Messages.Total;
-                continue;
-            }
-
-            var isPlain = folder.IsInbox && !folder.Messages.HasUidsOrKeywords;
-            if (!isPlain && places.Count == 0)
-            {
-                places = await PrepareAsync(folders, cancellationToken);
-            }
-
-            var target = isPlain ? null : Find(places, folder);
-            var before = report.Imported;
-            var run = new ImportRun(client, time, report, target?.Number);
-            var isWhole = await TryReadAsync(
-                folder, report, run.RunAsync(folder.Messages, done => progress(behind + done), cancellationToken));
-            behind += folder.Messages.Total;
-            // An incomplete folder is not finalized, so that the next run can resume it and still keep its UIDs.
-            var isKept = isWhole && target is not null && folder.Messages.UidValidity != 0
-                && await EndAsync(folder, target.Number, cancellationToken);
-            report.Folders.Add(new ImportedFolder(
-                folder.Name, report.Imported - before, isWhole && folder.Messages.HasUidsOrKeywords ? isKept : null));
+            throw new CommandException(
+                ExitCode.Refused, $"The move of {report.Mailbox} is finished, so --mirror is refused. Leave it out.");
         }
+
+        var listed = await ListAsync(folders, report, cancellationToken);
+        var isWhole = listed.Count == folders.Count && listed.TrueForAll(static folder => folder.Source.IsComplete);
+        var source = SourceKey.Short(
+            Path.Exists(report.Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(report.Source))
+                : report.Source);
+        var history = new PassHistory(source, listed, await _node.ListMarksAsync(cancellationToken));
+        await history.FindMovesAsync(isWhole && !report.IsInboxOnly, cancellationToken);
+        var places = new FolderPlaces(_node, report, history, listed);
+        await places.ArrangeAsync(folders, here.Folders, cancellationToken);
+        var (behind, isChanged) = (0L, false);
+        foreach (var folder in listed)
+        {
+            isChanged |= await CopyAsync(folder, history, done => progress(behind + done), cancellationToken);
+            progress(behind += folder.Source.Total);
+        }
+
+        var after = report.DryRun ? here.Folders : (await _node.ListFoldersAsync(cancellationToken)).Folders;
+        if (!report.DryRun)
+        {
+            await RestoreUidsAsync(listed, history, after, isChanged, cancellationToken);
+        }
+
+        Count(listed, after);
+        Deletions = IsMirror && isWhole ? new MirrorDeletions(_node, report, history, listed, after) : null;
     }
 
-    /// <summary>Performs a dry run: reads the sources and counts their messages without sending anything.</summary>
+    /// <summary>Performs a dry run without a node: reads the sources and counts their messages.</summary>
     public static async Task CountAsync(
         IReadOnlyList<SourceFolder> folders, ImportReport report, CancellationToken cancellationToken)
     {
+        foreach (var folder in await ListAsync(folders, report, cancellationToken))
+        {
+            var before = report.Imported;
+            ImportRun.Count(folder.Source, folder.Messages, report);
+            report.Folders.Add(ResultOf(folder, report.Imported - before, folder.Source.UidValidity != 0));
+        }
+    }
+
+    private static ImportedFolder ResultOf(ListedFolder folder, long imported, bool keepsUids) =>
+        new(folder.Folder.Name, imported, folder.IsWhole && folder.Source.HasUidsOrKeywords ? keepsUids : null)
+        {
+            SourceMessages = folder.Messages.Count,
+            SourceOctets = folder.Messages.Sum(static message => message.Octets),
+        };
+
+    /// <summary>Leaves out the folders that cannot be read; the report says why.</summary>
+    private static async Task<List<ListedFolder>> ListAsync(
+        IReadOnlyList<SourceFolder> folders, ImportReport report, CancellationToken cancellationToken)
+    {
+        List<ListedFolder> listed = [];
+        HashSet<string> names = [];
         foreach (var folder in folders)
         {
             if (!await TryReadAsync(folder, report, folder.Messages.OpenAsync(cancellationToken)))
@@ -61,17 +90,23 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
                 continue;
             }
 
-            var before = report.Imported;
-            ImportRun.Count(folder.Messages, report);
-            report.Folders.Add(new ImportedFolder(
-                folder.Name, report.Imported - before,
-                folder.Messages.HasUidsOrKeywords ? folder.Messages.UidValidity != 0 : null));
+            var messages = folder.Messages.Read().ToLookup(static message => message.IsLeftOut);
+            report.LeftOut += messages[true].Count();
+            listed.Add(new(folder, [.. messages[false].DistinctBy(static message => message.Key)]));
+            foreach (var warning in folder.Messages.Warnings)
+            {
+                report.Warn($"{folder.Name}: {warning}");
+            }
+
+            if (!names.Add(folder.Name))
+            {
+                report.Warn($"{folder.Name}: several folders get this name, so their messages are put together.");
+            }
         }
+
+        return listed;
     }
 
-    /// <summary>
-    /// Returns false if the folder cannot be read. The rest of it is skipped, and the report says why.
-    /// </summary>
     private static async Task<bool> TryReadAsync(SourceFolder folder, ImportReport report, Task reading)
     {
         try
@@ -86,56 +121,108 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
     }
 
-    /// <summary>Finds the destination folder by name, or else the existing folder with the same special use.</summary>
-    private static FolderImageView Find(IReadOnlyList<FolderImageView> places, SourceFolder folder) =>
-        places.FirstOrDefault(target => FolderName.Equals(target.Name, folder.Name))
-            ?? places.FirstOrDefault(target => folder.SpecialUse is not null
-                && string.Equals(target.SpecialUse, folder.SpecialUse, StringComparison.OrdinalIgnoreCase))
-            ?? throw new CommandException(ExitCode.Refused, $"The folder {folder.Name} was deleted during the import.");
-
-    private async Task<IReadOnlyList<FolderImageView>> PrepareAsync(
-        IReadOnlyList<SourceFolder> folders, CancellationToken cancellationToken) =>
-        (await AskAsync(
-            () => client.PostAsync(
-                Path,
-                new WantedFolders([.. folders.Where(static folder => !folder.IsInbox).Select(static folder =>
-                    new WantedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed))]) { Merges = true },
-                UploadJson.Default.WantedFolders, UploadJson.Default.FolderViews, cancellationToken),
-            cancellationToken)).Folders;
-
-    /// <summary>Finalizes an imported folder. Returns true if it kept the UIDs from the old server.</summary>
-    private async Task<bool> EndAsync(SourceFolder folder, int number, CancellationToken cancellationToken)
+    /// <returns>True if anything was written.</returns>
+    private async Task<bool> CopyAsync(
+        ListedFolder folder, PassHistory history, Action<long> progress, CancellationToken cancellationToken)
     {
-        var there = await PrepareAsync([], cancellationToken);
-        if (there.FirstOrDefault(target => target.Number == number)?.UidValidity != folder.Messages.UidValidity)
+        var differences = new FolderDifferences(folder, folder.Target, history);
+        var (imported, skipped) = (report.Imported, report.SkippedCount);
+        var moves = differences.Arrivals.Count(static arrival => arrival.Moved is not null);
+        report.AlreadyThere += folder.Messages.Count - differences.Arrivals.Count + moves;
+        report.ChangedOnBothSides += differences.Conflicts;
+        report.NotFollowed += differences.WithoutNote;
+        if (report.DryRun)
         {
+            report.Moved += moves;
+            report.Flagged += differences.Updates.Count(static update => update.Flags is not null);
+            ImportRun.Count(
+                folder.Source,
+                differences.Arrivals.Where(static each => each.Moved is null).Select(static each => each.Message),
+                report);
+            folder.Imported = report.Imported - imported;
             return false;
         }
 
-        await AskAsync(
-            async () =>
-            {
-                await client.SendAsync(
-                    HttpMethod.Post, $"{Path}/ended", new EndedFolders([number]), UploadJson.Default.EndedFolders,
-                    cancellationToken);
-                return true;
-            },
+        report.Flagged += await _node.ChangeAsync(
+            differences.Updates,
+            static part => new(
+                Flags: [.. part.Select(static update => update.Flags).OfType<ChangedFlags>()],
+                Marks: [.. part.Select(static update => update.Mark)]),
             cancellationToken);
-        return true;
+        if (folder.Target is { } target)
+        {
+            var run = new ImportRun(client, _node, time, report, folder, history.Source);
+            folder.IsWhole = await TryReadAsync(
+                folder.Folder, report, run.RunAsync(differences.Arrivals, progress, cancellationToken));
+
+            // UIDNEXT stays low while a message is missing, which may still come with its UID.
+            var last = differences.Arrivals.Count == 0 ? 0 : differences.Arrivals[^1].Message.Uid;
+            if (folder.KeepsUids && report.SkippedCount == skipped
+                && folder.Source.UidNext > Math.Max(target.UidNext, last + 1))
+            {
+                await _node.KeepUidsAsync(
+                    new(target.Number, folder.Source.UidValidity, folder.Source.UidNext), cancellationToken);
+            }
+        }
+
+        folder.Imported = report.Imported - imported;
+        return differences.Arrivals.Count + differences.Updates.Count > 0
+            || (folder.KeepsUids && folder.Target!.UidValidity != folder.Source.UidValidity);
     }
 
-    private async Task<T> AskAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken)
+    /// <summary>
+    /// Messages get other UIDs if the folder has mail of its own. They get those of the source back as long as no
+    /// client has opened the folder.
+    /// </summary>
+    private async Task RestoreUidsAsync(
+        List<ListedFolder> listed, PassHistory history, IReadOnlyList<PassFolder> after, bool isChanged,
+        CancellationToken cancellationToken)
     {
-        for (var since = time.GetTimestamp(); ;)
+        var rows = after.ToDictionary(static row => row.Number);
+        var folders = listed.Where(folder => folder.KeepsUids && rows.ContainsKey(folder.Target!.Number))
+            .Select(folder => (Folder: folder, Row: rows[folder.Target!.Number])).ToList();
+        if (isChanged && folders.Exists(static each => each.Row.UidNext >= ForeignUid.OwnFrom))
         {
-            try
+            history.Refresh(await _node.ListMarksAsync(cancellationToken));
+        }
+
+        var isRenumbered = false;
+        foreach (var (folder, row) in folders)
+        {
+            var others = (
+                from message in folder.Messages
+                let here = history.Find(message)?.Here
+                where message.Uid is > 0 and < ForeignUid.OwnFrom && here?.Folder == row.Number
+                    && here.Uid != message.Uid
+                select (here.Number, message.Uid)).ToList();
+            folder.KeepsUids = row.UidValidity == folder.Source.UidValidity;
+            var isRestored = others.Count > 0 && folder.KeepsUids && row.IsUnopened && await _node.KeepUidsAsync(
+                new(
+                    row.Number, row.UidValidity, 1, others.ConvertAll(static each => each.Number),
+                    others.ConvertAll(static each => each.Uid)),
+                cancellationToken);
+            report.WithNewUid += isRestored ? 0 : others.Count;
+            isRenumbered |= isRestored;
+        }
+
+        if (isRenumbered && IsMirror)
+        {
+            history.Refresh(await _node.ListMarksAsync(cancellationToken));
+        }
+    }
+
+    private void Count(List<ListedFolder> listed, IReadOnlyList<PassFolder> after)
+    {
+        var rows = after.ToDictionary(static row => row.Number);
+        foreach (var folder in listed)
+        {
+            var row = rows.GetValueOrDefault(folder.Target?.Number ?? 0);
+            report.Folders.Add(ResultOf(folder, folder.Imported, folder.KeepsUids) with
             {
-                return await ask();
-            }
-            catch (CommandException temporary) when (temporary.MayPass && time.GetElapsedTime(since) < Timeout)
-            {
-                await Task.Delay(Wait, time, cancellationToken);
-            }
+                Target = row?.Name,
+                Messages = row?.Messages ?? 0,
+                Octets = row?.Octets ?? 0,
+            });
         }
     }
 }

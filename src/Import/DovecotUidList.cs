@@ -22,6 +22,9 @@ internal sealed class DovecotUidList
 
     public uint UidValidity { get; }
 
+    /// <summary>The UIDNEXT in the first line. Lines that Dovecot has appended since may have higher UIDs.</summary>
+    public uint UidNext { get; private init; }
+
     public int Count => _messages.Count;
 
     /// <exception cref="SourceFault">The file is damaged or has another version.</exception>
@@ -40,7 +43,11 @@ internal sealed class DovecotUidList
             throw new SourceFault($"{FileName} has no UIDVALIDITY in its first line.");
         }
 
-        var list = new DovecotUidList(uidValidity);
+        var list = new DovecotUidList(uidValidity)
+        {
+            UidNext = Array.Find(header, word => word.StartsWith('N')) is { } given
+                && TryNumber(given.AsSpan(1), out var next) ? next : 1,
+        };
         for (var number = 2; text.ReadLine() is { } line; number++)
         {
             list.Add(line, number);

@@ -14,6 +14,15 @@ internal interface IMessageSource
     /// </summary>
     uint UidValidity => 0;
 
+    /// <summary>The folder's UIDNEXT on the old server, known after opening; 1 if it is unknown.</summary>
+    uint UidNext => 1;
+
+    /// <summary>False if messages may be missing from the listing, for example because the folder changed.</summary>
+    bool IsComplete => true;
+
+    /// <summary>Describes what the source has dropped or could not read, after it was read.</summary>
+    IReadOnlyList<string> Warnings => [];
+
     /// <summary>
     /// True if the source has UIDs or keywords. If not, inbox messages are stored like new deliveries.
     /// </summary>
@@ -33,6 +42,25 @@ internal interface IMessageSource
     /// <exception cref="SourceFault">The server no longer answers.</exception>
     /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
     Task FetchAsync(IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Returns a digest that stays the same when the message is moved to another folder, or null if there is none. The
+    /// message must have been fetched.
+    /// </summary>
+    string? IdentityOf(SourceMessage message) => null;
+
+    /// <summary>Returns <see cref="IdentityOf"/> by key, without fetching whole messages.</summary>
+    /// <exception cref="SourceFault">The server no longer answers.</exception>
+    /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
+    Task<Dictionary<string, string?>> IdentifyAsync(
+        IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) =>
+        Task.FromResult(messages.ToDictionary(static message => message.Key, IdentityOf));
+
+    /// <summary>Adds the POP3 unique-ids that cost too much to read for the whole folder in every pass.</summary>
+    /// <exception cref="SourceFault">The server no longer answers.</exception>
+    /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
+    Task<IReadOnlyList<SourceMessage>> WithUniqueIdsAsync(
+        IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.FromResult(messages);
 
     /// <exception cref="SourceFault">The source cannot be read or has the wrong format.</exception>
     IEnumerable<SourceMessage> Read();

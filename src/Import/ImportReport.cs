@@ -10,7 +10,24 @@ internal sealed record SkippedMessage(string Name, string Reason);
 /// True if the old UIDs were kept, so that clients need not download the folder again. Null if the source had no UIDs
 /// or was not read to the end.
 /// </param>
-internal sealed record ImportedFolder(string Name, long Imported, bool? KeepsUids);
+internal sealed record ImportedFolder(string Name, long Imported, bool? KeepsUids)
+{
+    public long SourceMessages { get; init; }
+
+    /// <summary>The size at the source, where messages may be compressed or have shorter line ends.</summary>
+    public long SourceOctets { get; init; }
+
+    /// <summary>The name of the folder here, or null if there is none.</summary>
+    public string? Target { get; init; }
+
+    /// <summary>The number of messages in the folder here after the pass, including its own mail.</summary>
+    public long Messages { get; init; }
+
+    /// <summary>Their size as IMAP reports it.</summary>
+    public long Octets { get; init; }
+}
+
+internal sealed record FolderRename(string From, string To);
 
 /// <summary>The results of importing one mailbox.</summary>
 internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
@@ -18,7 +35,7 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     /// <summary>The maximum number of skipped messages that are listed; further ones are only counted.</summary>
     public const int NamedMax = 1000;
 
-    /// <summary>Messages imported by this run. A dry run counts all, including those imported earlier.</summary>
+    /// <summary>Messages imported by this run. A dry run without --mirror also counts earlier ones.</summary>
     public long Imported { get; set; }
 
     /// <summary>The total size of the imported messages in the source, in bytes.</summary>
@@ -26,6 +43,37 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
 
     /// <summary>Messages that an earlier run had already imported.</summary>
     public long AlreadyThere { get; set; }
+
+    /// <summary>Messages that got the flags that they now have at the source.</summary>
+    public long Flagged { get; set; }
+
+    /// <summary>Messages that followed a move at the source.</summary>
+    public long Moved { get; set; }
+
+    /// <summary>Messages that --mirror has deleted.</summary>
+    public long Deleted { get; set; }
+
+    /// <summary>Messages that were changed here and at the source. They stay as they are here.</summary>
+    public long ChangedOnBothSides { get; set; }
+
+    /// <summary>Messages that an earlier version imported. Their changes at the source are not followed.</summary>
+    public long NotFollowed { get; set; }
+
+    /// <summary>Messages that have another UID than at the source, although their folder has its UIDVALIDITY.</summary>
+    public long WithNewUid { get; set; }
+
+    /// <summary>Subscriptions that followed a change at the source.</summary>
+    public long Subscriptions { get; set; }
+
+    public List<FolderRename> Renamed { get; } = [];
+
+    public List<string> DeletedFolders { get; } = [];
+
+    /// <summary>The first warnings about what was dropped or altered, other than whole messages.</summary>
+    public List<string> Warnings { get; } = [];
+
+    [JsonIgnore]
+    public bool IsInboxOnly { get; set; }
 
     /// <summary>Messages that got a new POP3 unique-id, although the old ids were requested.</summary>
     public long WithoutUniqueId { get; set; }
@@ -49,6 +97,14 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
 
     /// <summary>The first skipped messages, with the reasons.</summary>
     public List<SkippedMessage> Skipped { get; } = [];
+
+    public void Warn(string text)
+    {
+        if (Warnings.Count < NamedMax)
+        {
+            Warnings.Add(text);
+        }
+    }
 
     public void Skip(string name, string reason)
     {

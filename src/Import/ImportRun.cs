@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Passes;
 using MailCluster.Admin.Uploads;
 using MailCluster.Frontend.Admin;
+using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Import;
@@ -12,10 +14,9 @@ namespace MailCluster.Import;
 /// Sends a source's messages to a node in order, in batches. Messages that the node cannot accept yet are retried after
 /// a delay. Each message has an idempotency key, so none is stored twice.
 /// </summary>
-/// <param name="folder">
-/// The destination folder's number, or null to store messages in the inbox like new deliveries.
-/// </param>
-internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportReport report, int? folder = null)
+/// <param name="sourceId">See <see cref="MessageNote.Source"/>.</param>
+internal sealed class ImportRun(
+    AdminClient client, PassClient node, TimeProvider time, ImportReport report, ListedFolder folder, string sourceId)
 {
     /// <summary>
     /// A batch is sent when it reaches this many bytes, enough to make the cost of a commit negligible.
@@ -29,49 +30,59 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly List<SourceMessage> _batch = [];
+    private readonly List<MovedMessage> _moves = [];
     private long _octets;
     private bool _mayBeThere;
 
-    // Earlier runs imported a prefix of the source, so asking stops at the first all-new batch.
-    private bool _asksWhatIsKnown = true;
-
     private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/messages";
 
+    private int Target => folder.Target!.Number;
+
+    private uint UidValidity => folder.KeepsUids ? folder.Source.UidValidity : 0;
+
+    /// <param name="arrivals">See <see cref="FolderDifferences.Arrivals"/>.</param>
     /// <param name="progress">Receives the progress so far, in the units of the source's total.</param>
     /// <exception cref="CommandException">The node refuses, or does not answer for a minute.</exception>
-    public async Task RunAsync(IMessageSource source, Action<long> progress, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        IReadOnlyList<(SourceMessage Message, Mark? Moved)> arrivals, Action<long> progress,
+        CancellationToken cancellationToken)
     {
-        foreach (var message in source.Read())
+        var messages = await folder.Source.WithUniqueIdsAsync(
+            [.. arrivals.Select(static arrival => arrival.Message)], cancellationToken);
+
+        // Moves and uploads alternate, because UIDs can only be kept in ascending order.
+        foreach (var (message, moved) in messages.Zip(arrivals.Select(static arrival => arrival.Moved)))
         {
-            if (message.IsLeftOut)
+            if (moved is not null)
             {
-                report.LeftOut++;
+                await SendAllAsync(folder.Source, cancellationToken);
+                _moves.Add(MoveOf(message, moved));
                 continue;
             }
 
+            await MoveAllAsync(cancellationToken);
             _batch.Add(message);
             _octets += message.Octets;
             if (_batch.Count == MessageUpload.MessagesMax || _octets >= BatchOctets)
             {
-                await SendAllAsync(source, cancellationToken);
+                await SendAllAsync(folder.Source, cancellationToken);
                 progress(message.Progress);
             }
         }
 
-        await SendAllAsync(source, cancellationToken);
-        progress(source.Total);
+        await MoveAllAsync(cancellationToken);
+        await SendAllAsync(folder.Source, cancellationToken);
+
+        // An empty batch releases the last messages that were fetched.
+        await folder.Source.FetchAsync([], cancellationToken);
     }
 
-    /// <summary>Performs a dry run: reads the source and counts its messages without sending anything.</summary>
-    public static void Count(IMessageSource source, ImportReport report)
+    /// <summary>Performs a dry run: reads the messages and counts them without sending anything.</summary>
+    public static void Count(IMessageSource source, IEnumerable<SourceMessage> messages, ImportReport report)
     {
-        foreach (var message in source.Read())
+        foreach (var message in messages)
         {
-            if (message.IsLeftOut)
-            {
-                report.LeftOut++;
-            }
-            else if (source.IsRemote)
+            if (source.IsRemote)
             {
                 Add(report, message, message.Octets);
             }
@@ -95,7 +106,6 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
     {
         var wait = WaitMin;
         var since = time.GetTimestamp();
-        var isEarlierKnown = false;
         _mayBeThere = false;
         while (_batch.Count > 0)
         {
@@ -103,17 +113,6 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
             CommandException? failure = null;
             try
             {
-                if (_asksWhatIsKnown)
-                {
-                    await DropKnownAsync(cancellationToken);
-                }
-
-                if (!isEarlierKnown)
-                {
-                    await DropEarlierAsync(cancellationToken);
-                    isEarlierKnown = true;
-                }
-
                 await SendAsync(source, cancellationToken);
             }
             catch (CommandException temporary) when (temporary.MayPass)
@@ -144,38 +143,20 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         _octets = 0;
     }
 
-    /// <summary>
-    /// Drops messages that the node already has. This only saves bandwidth; the node checks keys too.
-    /// </summary>
-    private async Task DropKnownAsync(CancellationToken cancellationToken)
+    private async Task MoveAllAsync(CancellationToken cancellationToken)
     {
-        var known = await FindKnownAsync([.. _batch.Select(message => message.Key)], cancellationToken);
-        report.AlreadyThere += _batch.RemoveAll(message => known.Contains(message.Key));
-        _asksWhatIsKnown = known.Count > 0;
+        report.Moved += await node.ChangeAsync(_moves, static part => new(Moves: part), cancellationToken);
+        _moves.Clear();
     }
 
-    /// <summary>
-    /// Drops messages that an earlier version imported under other keys, which only the importer knows.
-    /// </summary>
-    private async Task DropEarlierAsync(CancellationToken cancellationToken)
-    {
-        HashSet<string> known = [];
-        foreach (var keys in _batch.SelectMany(message => message.EarlierKeys).Distinct()
-            .Chunk(MessageUpload.MessagesMax))
-        {
-            known.UnionWith(await FindKnownAsync(keys, cancellationToken));
-        }
+    private MovedMessage MoveOf(SourceMessage message, Mark moved) => new(
+        FolderDifferences.FlagsFor(moved.Here!, message),
+        new ChangedMark(message.Key, NoteOf(message, moved.Note!.Identity), moved.Key), Target, UidValidity,
+        UidValidity == 0 ? 0 : message.Uid, message.Origin.UniqueId);
 
-        report.AlreadyThere += _batch.RemoveAll(message => message.EarlierKeys.Any(known.Contains));
-    }
-
-    private async Task<IReadOnlyList<string>> FindKnownAsync(string[] keys, CancellationToken cancellationToken)
-    {
-        var answer = await client.PostAsync(
-            $"{Path}/known", new MessageKeys(keys), UploadJson.Default.MessageKeys, UploadJson.Default.MessageKeys,
-            cancellationToken);
-        return answer.Keys;
-    }
+    private string NoteOf(SourceMessage message, string? identity) => new MessageNote(
+        sourceId, Target, MessageNote.FlagsOf(message), MessageNote.HintOf(folder.Source, message), identity)
+        .ToString();
 
     private async Task SendAsync(IMessageSource source, CancellationToken cancellationToken)
     {
@@ -186,7 +167,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         {
             if (TryOpen(message, report) is { } opened)
             {
-                content.Add(PartOf(message, source.UidValidity, opened.Content));
+                content.Add(PartOf(message, opened.Content));
                 sent.Add((message, opened.Octets));
             }
         }
@@ -218,6 +199,11 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
             case UploadOutcome.AlreadyThere:
                 report.AlreadyThere++;
                 break;
+            case UploadOutcome.Refused when folder.Source.IsRemote && message.Origin.UniqueId is not null:
+                // The id may be taken. It does not identify the message here, so the message is sent without it.
+                _batch[_batch.IndexOf(message)] =
+                    message with { Origin = message.Origin with { UniqueId = null }, LacksUniqueId = true };
+                return;
             case UploadOutcome.Refused:
                 report.Skip(message.Name, result.Reason ?? "The node refused the message.");
                 break;
@@ -243,7 +229,7 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
         }
     }
 
-    private StreamContent PartOf(SourceMessage message, uint uidValidity, Stream content)
+    private StreamContent PartOf(SourceMessage message, Stream content)
     {
         var part = new StreamContent(content);
         part.Headers.ContentType = new MediaTypeHeaderValue("message/rfc822");
@@ -260,11 +246,14 @@ internal sealed class ImportRun(AdminClient client, TimeProvider time, ImportRep
             part.Headers.Add(UploadHeaders.Flags, UploadHeaders.Write(message.Origin.Flags));
         }
 
-        if (folder is { } number)
+        part.Headers.Add(UploadHeaders.SourceNote, NoteOf(message, folder.Source.IdentityOf(message)));
+
+        // Without a folder, the node stores the message like a new delivery, which is faster in a cluster.
+        if (!folder.Folder.IsInbox || folder.Source.HasUidsOrKeywords)
         {
-            part.Headers.Add(UploadHeaders.Folder, Text(number));
-            part.Headers.Add(UploadHeaders.UidValidity, Text(uidValidity));
-            part.Headers.Add(UploadHeaders.Uid, Text(uidValidity == 0 ? 0 : message.Uid));
+            part.Headers.Add(UploadHeaders.Folder, Text(Target));
+            part.Headers.Add(UploadHeaders.UidValidity, Text(UidValidity));
+            part.Headers.Add(UploadHeaders.Uid, Text(UidValidity == 0 ? 0 : message.Uid));
             part.Headers.Add(UploadHeaders.Keywords, string.Join(' ', message.Keywords));
         }
 

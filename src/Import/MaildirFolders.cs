@@ -22,15 +22,22 @@ internal static partial class MaildirFolders
     /// <exception cref="SourceFault">The Maildir cannot be read.</exception>
     public static IReadOnlyList<SourceFolder> Open(string root, UniqueIdFormat? ids)
     {
-        var inbox = new SourceFolder(FolderName.Inbox, null, true, new MaildirSource(root, ids));
+        var inbox = new MaildirSource(root, ids);
         try
         {
-            var claims =
-                from folder in Find(root, "", 0).OrderBy(static folder => folder.Name, StringComparer.Ordinal)
-                let messages = new MaildirSource(root, null, folder.Path)
-                let source = messages.Details.ApplyTo(new(folder.Name, SourceFolder.UseOf(folder.Name), true, messages))
-                select (source, false, source.SpecialUse is not null && HasMessages(Path.Combine(root, folder.Path)));
-            return [inbox, .. SourceFolder.WithBestUses([.. claims])];
+            var subscribed = ReadSubscriptions(root);
+            List<(SourceFolder, bool, bool)> claims = [];
+            foreach (var (path, levels) in Find(root, "", 0, inbox)
+                .OrderBy(static folder => SourceFolder.NameOf(folder.Levels), StringComparer.Ordinal))
+            {
+                var (name, messages) = (SourceFolder.NameOf(levels), new MaildirSource(root, null, path));
+                var source = messages.Details.ApplyTo(
+                    new(name, SourceFolder.UseOf(name), subscribed?.Contains(name) ?? true, messages));
+                messages.Warn(source.Name == name ? SourceFolder.NameWarnings(levels) : []);
+                claims.Add((source, false, source.SpecialUse is not null && HasMessages(Path.Combine(root, path))));
+            }
+
+            return [new SourceFolder(FolderName.Inbox, null, true, inbox), .. SourceFolder.WithBestUses(claims)];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -53,30 +60,66 @@ internal static partial class MaildirFolders
     [GeneratedRegex(@"\\(2e|2f|5c|7e)")]
     private static partial Regex Escaped();
 
+    private static string[] Decode(IEnumerable<string> levels) =>
+        [.. levels.Select(Unescape).Select(static part => ModifiedUtf7.Decode(part) ?? part)];
+
+    /// <summary>
+    /// Returns the subscribed names, or null if no file lists them. Dovecot separates levels with tabs after a line
+    /// "V 2", and otherwise as the layout does. Courier puts "INBOX." first.
+    /// </summary>
+    private static HashSet<string>? ReadSubscriptions(string root)
+    {
+        var (dovecot, courier) = (Path.Combine(root, "subscriptions"), Path.Combine(root, "courierimapsubscribed"));
+        var lines = File.Exists(dovecot) ? File.ReadAllLines(dovecot)
+            : File.Exists(courier) ? [.. File.ReadLines(courier).Select(static line => line.Split('.', 2)[^1])] : null;
+        char[] separators = lines is ["V\t2", ..] ? ['\t'] : ['.', '/'];
+        return lines?.SelectMany(_ => separators, static (line, at) => SourceFolder.NameOf(Decode(line.Split(at))))
+            .ToHashSet();
+    }
+
+    /// <summary>Archivers drop empty directories, so other signs of a folder count too.</summary>
+    private static bool IsFolder(string directory) => ((string[])["cur", "new", "maildirfolder"])
+        .Any(sign => Path.Exists(Path.Combine(directory, sign)));
+
     /// <param name="below">The path relative to the root; empty for the root itself.</param>
-    private static IEnumerable<(string Path, string Name)> Find(string root, string below, int level)
+    /// <param name="inbox">Receives the warnings about directories that are left out.</param>
+    private static IEnumerable<(string Path, string[] Levels)> Find(
+        string root, string below, int level, MaildirSource inbox)
     {
         foreach (var folder in Directory.EnumerateDirectories(Path.Combine(root, below)))
         {
             var name = Path.GetFileName(folder);
             var path = Path.Combine(below, name);
             var isDotted = name.StartsWith('.');
-            if (Subdirectories.Contains(name) || (isDotted && level > 0) || level >= DepthMax)
+            if (Subdirectories.Contains(name))
             {
                 continue;
             }
 
-            if (Directory.Exists(Path.Combine(folder, "cur")))
+            if (WhyLeftOut(folder, isDotted, level) is { } reason)
             {
-                yield return (path, SourceFolder.NameOf(
-                    (isDotted ? name.Split('.') : path.Split(Path.DirectorySeparatorChar))
-                    .Select(Unescape).Select(static part => ModifiedUtf7.Decode(part) ?? part)));
+                inbox.Warn([$"the directory {path} was left out: {reason}."]);
+                inbox.HidesMessages |= !Directory.Exists(folder);
+                continue;
             }
 
-            foreach (var deeper in isDotted ? [] : Find(root, path, level + 1))
+            if (IsFolder(folder))
+            {
+                yield return (path, Decode(isDotted ? name.Split('.') : path.Split(Path.DirectorySeparatorChar)));
+            }
+
+            foreach (var deeper in isDotted ? [] : Find(root, path, level + 1, inbox))
             {
                 yield return deeper;
             }
         }
     }
+
+    private static string? WhyLeftOut(string folder, bool isDotted, int level) =>
+        !Directory.Exists(folder) ? "its name is not in UTF-8, or it was renamed meanwhile"
+        : level >= DepthMax ? $"it is more than {DepthMax} levels deep"
+        : isDotted && level > 0 ? "it starts with a dot but is not at the top of the Maildir"
+        : isDotted && !IsFolder(folder) && Directory.EnumerateFileSystemEntries(folder).Any()
+            ? "it has neither \"cur\" nor \"new\""
+        : null;
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using MailCluster.Admin.Exports;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -9,6 +10,16 @@ internal sealed class MaildirSource : IMessageSource
 {
     private static readonly string[] Subdirectories = ["new", "cur"];
 
+    /// <summary>Files of other mail servers whose content is not imported, and what they hold.</summary>
+    private static readonly (string File, string Content)[] Unread =
+    [
+        ("dovecot-acl", "other users' access rights"), ("courierimapacl", "other users' access rights"),
+        ("courierimapuiddb", "Courier's UIDs"), ("courierimapkeywords", "Courier's keywords"),
+        ("courierpop3dsizelist", "Courier's POP3 unique-ids"),
+    ];
+
+    private readonly List<string> _warnings = [];
+    private readonly DateTime[] _listedAt;
     private readonly string _folder;
     private readonly string _name;
     private readonly DovecotKeywords _keywords;
@@ -41,6 +52,7 @@ internal sealed class MaildirSource : IMessageSource
         Details = FolderDetails.Read(Path.Combine(_folder, ExportNames.FolderDetails));
         _uids = ReadUids(Path.Combine(_folder, DovecotUidList.FileName), isNeeded: format is not null);
 
+        _listedAt = ChangeTimes();
         foreach (var (place, file) in List())
         {
             var name = MaildirName.Parse(file);
@@ -59,6 +71,7 @@ internal sealed class MaildirSource : IMessageSource
 
         _ambiguousNames = [.. _entries.Select(entry => entry.Name).DistinctBy(name => name.Unique)
             .GroupBy(name => name.Lasting).Where(same => same.Skip(1).Any()).Select(same => same.Key)];
+        _warnings.AddRange(FindUnread());
     }
 
     public FolderDetails Details { get; }
@@ -66,6 +79,17 @@ internal sealed class MaildirSource : IMessageSource
     public long Total => _entries.Count;
 
     public uint UidValidity { get; }
+
+    public uint UidNext => _uids?.UidNext is { } next and > 0 and <= ForeignUid.Most ? next : 1;
+
+    /// <summary>A file that is renamed or moved while the folders are listed can be missed.</summary>
+    public bool IsComplete => !HidesMessages && Directory.Exists(Path.Combine(_folder, "cur"))
+        && ChangeTimes().SequenceEqual(_listedAt);
+
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>True if directories that may be folders were left out.</summary>
+    public bool HidesMessages { get; set; }
 
     public bool HasUidsOrKeywords => _uids is not null
         || _entries.Exists(entry => _keywords.Of(MaildirName.LettersOf(entry.File), out _).Count > 0);
@@ -91,6 +115,22 @@ internal sealed class MaildirSource : IMessageSource
 
             static int Count(string folder) => Subdirectories.Select(place => Path.Combine(folder, place))
                 .Where(Directory.Exists).Sum(place => Directory.EnumerateFiles(place).Count());
+        }
+    }
+
+    public void Warn(IEnumerable<string> warnings) => _warnings.AddRange(warnings);
+
+    /// <summary>The content decides, because a move can change the name of the file.</summary>
+    public string? IdentityOf(SourceMessage message)
+    {
+        try
+        {
+            using var content = message.Open().Content;
+            return SourceKey.Of("c", SHA256.HashData(content));
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SourceFault)
+        {
+            return null;
         }
     }
 
@@ -136,14 +176,41 @@ internal sealed class MaildirSource : IMessageSource
     {
         uint[] uids = [.. _entries.Select(static entry => entry.Dovecot).OfType<DovecotMessage>()
             .Select(static message => message.Uid)];
-        return uids.Length > 0 && uids[^1] <= ForeignUid.Most && uids[0] > 0
+        return Array.TrueForAll(uids, static uid => uid is > 0 and <= ForeignUid.Most)
             && uids.Zip(uids.Skip(1)).All(static pair => pair.First < pair.Second);
+    }
+
+    private DateTime[] ChangeTimes() =>
+        Array.ConvertAll(Subdirectories, place => Directory.GetLastWriteTimeUtc(Path.Combine(_folder, place)));
+
+    private IEnumerable<string> FindUnread()
+    {
+        if (!Directory.Exists(Path.Combine(_folder, "cur")))
+        {
+            yield return "the directory \"cur\" is missing, so the messages that were read may be lost in this copy.";
+        }
+
+        foreach (var (file, content) in Unread.Where(each => Path.Exists(Path.Combine(_folder, each.File))))
+        {
+            yield return $"{file} has {content}, which are not imported.";
+        }
+
+        foreach (var inner in Subdirectories.Select(place => Path.Combine(_folder, place)).Where(Directory.Exists)
+            .SelectMany(Directory.EnumerateDirectories))
+        {
+            yield return $"{inner} is a directory among the messages, and was left out.";
+        }
+
+        foreach (var same in _entries.GroupBy(static entry => entry.Name.Unique).Where(static same => same.Count() > 1))
+        {
+            yield return $"several files have the name {same.Key}. Only the first was imported.";
+        }
     }
 
     private string KeyOf(string name) => SourceKey.Of("maildir", _name.Length == 0 ? name : $"{_name}/{name}");
 
     /// <summary>Returns null if the file is missing or unreadable and is not required.</summary>
-    private static DovecotUidList? ReadUids(string file, bool isNeeded)
+    private DovecotUidList? ReadUids(string file, bool isNeeded)
     {
         try
         {
@@ -152,6 +219,11 @@ internal sealed class MaildirSource : IMessageSource
         }
         catch (Exception fault) when (!isNeeded && fault is IOException or UnauthorizedAccessException or SourceFault)
         {
+            if (fault is not FileNotFoundException)
+            {
+                _warnings.Add($"the UIDs cannot be kept, so IMAP clients will download it again. {fault.Message}");
+            }
+
             return null;
         }
         catch (FileNotFoundException)

@@ -15,6 +15,7 @@ internal sealed class MboxSource : IMessageSource
     private readonly MboxQuoting _quoting;
     private readonly bool _takesUniqueIds;
     private readonly TextForm _form;
+    private int _undated;
 
     /// <exception cref="SourceFault">The file is unreadable, compressed or in UTF-16.</exception>
     public MboxSource(string file, MboxQuoting quoting, bool takesUniqueIds)
@@ -44,8 +45,12 @@ internal sealed class MboxSource : IMessageSource
 
     public bool HasUidsOrKeywords => ExportedFolder is not null;
 
+    public IReadOnlyList<string> Warnings => _undated == 0 ? []
+        : [$"{_undated} messages have no readable date in their \"From \" line, and get the date of the file."];
+
     public IEnumerable<SourceMessage> Read()
     {
+        _undated = 0;
         using var handle = OpenFile();
         var read = ReaderOf(handle);
         var scanner = new MboxScanner(read, _form.MarkOctets);
@@ -59,6 +64,7 @@ internal sealed class MboxSource : IMessageSource
                 continue;
             }
 
+            _undated += message.Date is null ? 1 : 0;
             var identity = Try(() => MboxIdentity.Of(read, message));
             var key = KeyOf(copies, identity.Digest);
             if (ExportedFolder is { } folder)
@@ -73,6 +79,7 @@ internal sealed class MboxSource : IMessageSource
             yield return MessageOf(message, number, key) with
             {
                 EarlierKeys = [.. identity.Earlier.Select(digest => KeyOf(earlierCopies, digest))],
+                LosesFlags = message.Keywords.Count > 0,
             };
         }
     }

@@ -52,13 +52,19 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
         ];
     }
 
+    /// <summary>Returns a warning if <see cref="NameOf"/> replaces characters of these levels.</summary>
+    public static IEnumerable<string> NameWarnings(IEnumerable<string> levels) =>
+        levels.Where(static level => !level.All(IsKept)).Select(static level =>
+            $"\"{level}\" has characters that a folder name cannot have here. They were replaced with \"_\".");
+
     /// <summary>Builds a valid folder name, replacing characters that are not allowed with "_".</summary>
     /// <param name="levels">The parts of the path, from the top level down.</param>
     public static string NameOf(IEnumerable<string> levels)
     {
         var name = string.Join(FolderName.Separator, levels.Where(static level => level.Length > 0).Select(
-            static level => string.Concat(level.Select(static letter =>
-                FolderName.IsAllowed(letter) && letter != FolderName.Separator ? letter : '_'))));
+            static level => string.Concat(level.Select(static letter => IsKept(letter) ? letter : '_'))));
         return FolderName.Normalize(name);
     }
+
+    private static bool IsKept(char letter) => FolderName.IsAllowed(letter) && letter != FolderName.Separator;
 }

@@ -201,11 +201,7 @@ public sealed class ImapImportTests : IDisposable
         {
             Assert.Contains(name, here.Keys);
             Assert.Equal(folder.Messages, here[name].Messages);
-            if (folder.Messages.Count > 0)
-            {
-                Assert.Equal(folder.UidValidity, here[name].UidValidity);
-            }
-
+            Assert.Equal(folder.UidValidity, here[name].UidValidity);
             Assert.True(name == "INBOX" || folder.IsSubscribed == here[name].IsSubscribed, name);
         }
     }

@@ -32,25 +32,25 @@ public sealed class ImportTests : IDisposable
         before.RemoveAt(1);
         using Node node = Node.Start(new NodeSettings(_workplace));
         node.Deliver(1, "Subject: before\r\n\r\nours\r\n");
+        string early = node.Mailbox(1)[0].Uidl;
 
         string text = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
 
         Assert.Contains($"{before.Count} messages", text, StringComparison.Ordinal);
         List<StoredMessage> after = node.Mailbox(1);
-        Assert.Equal(before.Select(message => message.Uidl), after.Skip(1).Select(message => message.Uidl));
-        Assert.All(
-            before.Zip(after.Skip(1)), pair => Assert.Equal(pair.First.Text, pair.Second.Text));
+        Assert.Equal(before.Select(message => message.Uidl).Append(early), after.Select(message => message.Uidl));
+        Assert.All(before.Zip(after), pair => Assert.Equal(pair.First.Text, pair.Second.Text));
         node.Deliver(1, "Subject: after\r\n\r\nours\r\n");
-        Delete(node.Pop3, user, Node.Password(1), 3);
+        Delete(node.Pop3, user, Node.Password(1), 2);
         text = Import(node, 0, ["maildir", dovecot.Maildir(user), "--uidl-from", "dovecot", .. options]).Output;
         Assert.Contains(" 0 messages", text, StringComparison.Ordinal);
         node.KillNow();
         using Node again = Node.Start(new NodeSettings(_workplace));
 
         string[] left = [.. before.Select(message => message.Uidl).Where((_, index) => index != 1)];
-        Assert.Equal(left, again.Mailbox(1).Skip(1).SkipLast(1).Select(message => message.Uidl));
+        Assert.Equal(left.Append(early), again.Mailbox(1).SkipLast(1).Select(message => message.Uidl));
         using Dialogue dialogue = Dialogue.Pop3(again.Pop3, user, Node.Password(1));
-        Assert.Equal($"+OK 2 {left[0]}", dialogue.Ask("UIDL 2", "+OK"));
+        Assert.Equal($"+OK 1 {left[0]}", dialogue.Ask("UIDL 1", "+OK"));
     }
 
     [Theory]

@@ -52,6 +52,11 @@ internal sealed class ForwardedImport
             ask.UniqueId = uniqueId;
         }
 
+        if (message.Note is { } note)
+        {
+            ask.Note = note;
+        }
+
         try
         {
             var answer = await _relay.AskOnceAsync<MessageImported>(
@@ -98,6 +103,9 @@ internal sealed class ForwardedImport
         var date = DateTimeOffset.FromUnixTimeMilliseconds(ask.InternalDateMilliseconds);
         return new ImportedMessage(
             new MailboxId(ask.Mailbox), ask.Key, new MessageOrigin(date, (MessageAttributes)ask.Flags, uniqueId),
-            new BodyId(ask.Body), ask.Head.Memory, (uint)ask.Octets, ask.Chunks, ask.WireOctets);
+            new BodyId(ask.Body), ask.Head.Memory, (uint)ask.Octets, ask.Chunks, ask.WireOctets)
+        {
+            Note = ask.HasNote ? ask.Note : null,
+        };
     }
 }

@@ -22,6 +22,9 @@ public sealed record ImportedMessage(
 {
     /// <summary>The IMAP folder and attributes to preserve. If null, the message goes to INBOX without them.</summary>
     public ImportPlace? Place { get; init; }
+
+    /// <inheritdoc cref="MailboxChange.Import.Note"/>
+    internal string? Note { get; init; }
 }
 
 /// <summary>The folder, UID and keywords that a message had on the source IMAP server.</summary>

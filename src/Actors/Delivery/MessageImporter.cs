@@ -87,7 +87,10 @@ public sealed partial class MessageImporter
             message.Body, message.Octets, message.WireOctets, MessageTraits.None,
             message.Origin.InternalDate.ToUnixTimeMilliseconds(), message.Origin.Flags, place.Keywords);
         var change = new MailboxChange.Import(
-            place.Folder, put, message.Key, message.Origin.UniqueId, place.UidValidity, place.Uid);
+            place.Folder, put, message.Key, message.Origin.UniqueId, place.UidValidity, place.Uid)
+        {
+            Note = message.Note,
+        };
         try
         {
             var changed = await _folders!.ChangeAsync(message.Mailbox, change, [body]);
@@ -132,7 +135,10 @@ public sealed partial class MessageImporter
             new StoreOperation.InsertBody(message.Body, message.Head, message.Octets, message.Chunks),
             new MailboxCommand.Deliver(
                 message.Body, message.Octets, message.WireOctets, MessageTraits.None, message.Origin),
-            new StoreOperation.RecordImport(message.Mailbox, message.Key));
+            new StoreOperation.RecordImport(message.Mailbox, message.Key)
+            {
+                Link = message.Note is { } note ? (message.Body, note) : null,
+            });
         delivery.Begin();
         return delivery;
     }

@@ -26,6 +26,9 @@ internal sealed record FolderDecision(
     bool IsCertain = false,
     Action? Undone = null)
 {
+    /// <summary>True if the mailbox must be loaded again before its next write.</summary>
+    public bool NeedsReload { get; init; }
+
     /// <summary>Adds the receipt to the write batch, if there is a write batch and the request has a key.</summary>
     public FolderDecision WithReceipt(WriteKey? key) => key is null || Operations.IsDefault ? this : this with
     {
@@ -41,8 +44,8 @@ internal sealed record FolderDecision(
 /// <param name="unlistedOctets">The size of INBOX if its message list was not loaded, otherwise null.</param>
 internal sealed class FolderChanges(MailboxState state, FolderBook folders, long? unlistedOctets, KnownFolders names)
 {
-    private static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));
-    private static readonly FolderDecision Limit = new(new MailboxChanged(ChangeOutcome.LimitReached));
+    public static readonly FolderDecision Conflict = new(new MailboxChanged(ChangeOutcome.Conflict));
+    public static readonly FolderDecision Limit = new(new MailboxChanged(ChangeOutcome.LimitReached));
 
     private long? _unlistedOctets = unlistedOctets;
 
@@ -59,11 +62,15 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         names.Loaded(state.Mailbox);
         var folders = new FolderBook(
             [.. image.Folders.Select(static folder => new FolderPlace(
-                folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse))],
+                folder.Folder, folder.UidValidity, folder.UidNext, folder.Octets, folder.SpecialUse)
+            {
+                OwnUidsFrom = folder.OwnUidsFrom,
+            })],
             image.Keywords, image.NextFolder, image.NextUidValidity, image.UnusedKeywords)
         {
             UnusedMoreKeywords = image.UnusedMoreKeywords,
         };
+        state.OwnUidsFrom = folders.Find(FolderId.Inbox)?.OwnUidsFrom ?? default;
         return new(
             state, folders,
             image.IsInboxListed ? null : image.Folders.First(static folder => folder.Folder == FolderId.Inbox).Octets,
@@ -107,8 +114,10 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         MailboxChange.SetFlags set => SetFlags(set),
         MailboxChange.Remove remove => Remove(remove),
         MailboxChange.Put put => Put(put, bodies, now),
-        MailboxChange.Import import => Import(import, bodies, now),
-        MailboxChange.EndImport end => End(end, now),
+        MailboxChange.Import import => Imports.Import(import, bodies, now),
+        MailboxChange.EndImport end => Imports.End(end, now),
+        MailboxChange.AdoptUids adopt => Imports.Adopt(adopt, now),
+        MailboxChange.Renumber renumber => Imports.Renumber(renumber, now),
         MailboxChange.CreateFolders create => Create(create, now),
         MailboxChange.RenameFolders rename => ChangingNames(Of([.. rename.Folders.Select(
             each => new StoreOperation.RenameFolder(state.Mailbox, each.Folder, each.Name))])),
@@ -129,7 +138,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         return decision with { Then = decision.Then + (() => names.EndChange(state.Mailbox)) };
     }
 
-    private ModSeq NextModSeq => new(state.ModSeq.Value + 1);
+    private ImportChanges Imports => new(state, folders, this);
+
+    public ModSeq NextModSeq => new(state.ModSeq.Value + 1);
 
     private FolderDecision SetFlags(MailboxChange.SetFlags set)
     {
@@ -180,7 +191,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
     }
 
     /// <summary>Returns the event for a removal, or null if INBOX does not contain all the messages.</summary>
-    private MailboxEvent? Removed(FolderId folder, ImmutableArray<MessageNumber> numbers, ModSeq modSeq) =>
+    public MailboxEvent? Removed(FolderId folder, ImmutableArray<MessageNumber> numbers, ModSeq modSeq) =>
         folder != FolderId.Inbox || !IsInboxListed ? new MailboxEvent.Elsewhere(state.LastNumber, modSeq)
         : numbers.All(number => state.Contains(number) && !state.IsLeaving(number))
             ? new MailboxEvent.MessagesRemoved(folder, numbers, modSeq) : null;
@@ -280,88 +291,6 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         return number;
     }
 
-    private FolderDecision Import(
-        MailboxChange.Import import, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now)
-    {
-        if (bodies is not [var body] || folders.Find(import.Folder) is not { } folder)
-        {
-            return Conflict;
-        }
-
-        if (import.UniqueId is { } uniqueId && ForeignUniqueId.AsNumber(uniqueId) is { } alike
-            && (alike.Value <= state.LastNumber.Value || state.IsTaken(alike)))
-        {
-            return new(new MailboxChanged(ChangeOutcome.UniqueIdTaken));
-        }
-
-        var isInbox = import.Folder == FolderId.Inbox;
-        var next = isInbox ? state.UidNext : folder.UidNext;
-        var (kept, uid) = ForeignUid.Choose(folder.UidValidity, next, import.UidValidity, import.Uid, now);
-        var operations = ImmutableArray.CreateBuilder<StoreOperation>();
-        if (uid.Value >= uint.MaxValue - 1 || !TryName(import.Message.Keywords, operations))
-        {
-            return Limit;
-        }
-
-        var (before, uidValidity) = (folder.UidValidity, kept ?? folders.Next(now).UidValidity);
-        if (uidValidity != before)
-        {
-            operations.Add(new StoreOperation.SetUids(state.Mailbox, import.Folder, uidValidity, uid));
-            folder.UidValidity = uidValidity;
-            folders.Raise(uidValidity);
-        }
-
-        var (message, modSeq, number) = (import.Message, NextModSeq, Next(state.LastNumber, now));
-        var date = DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate);
-        var isCertain = operations.Count > 0;
-        var keywords = folders.FindKeywords(message.Keywords);
-        operations.Add(body);
-        operations.Add(new StoreOperation.InsertMessage(
-            state.Mailbox, import.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
-            message.Traits, message.Flags, import.UniqueId, keywords.First));
-        if (keywords.More is { } more)
-        {
-            operations.Add(
-                new StoreOperation.SetMoreKeywords(state.Mailbox, import.Folder, [number], null, more, modSeq));
-        }
-
-        operations.Add(new StoreOperation.RecordImport(state.Mailbox, import.Key));
-        folder.UidNext = isInbox ? folder.UidNext : new Uid(uid.Value + 1);
-        return new(
-            new MailboxChanged(ChangeOutcome.Done, modSeq, uidValidity, uid), operations.ToImmutable(),
-            isInbox ? new MailboxEvent.MessageAdded(
-                import.Folder, number, uid, modSeq, message.Body, message.Octets, message.WireOctets, date,
-                message.Traits, message.Flags, import.UniqueId)
-                : new MailboxEvent.Elsewhere(number, modSeq),
-            isInbox ? null : () => Grow(import.Folder, message.Octets), isCertain, () => folder.UidValidity = before);
-    }
-
-    private FolderDecision End(MailboxChange.EndImport end, DateTimeOffset now)
-    {
-        if (folders.Find(end.Folder) is not { } folder)
-        {
-            return Conflict;
-        }
-
-        var next = end.Folder == FolderId.Inbox ? state.UidNext : folder.UidNext;
-        var first = ForeignUid.FirstOwn(next, now);
-        if (next.Value == 1 || first == next)
-        {
-            return new(new MailboxChanged(ChangeOutcome.Done));
-        }
-
-        if (end.Folder == FolderId.Inbox)
-        {
-            state.SkipUids(first);
-        }
-        else
-        {
-            folder.UidNext = first;
-        }
-
-        return Of([new StoreOperation.SetUids(state.Mailbox, end.Folder, folder.UidValidity, first)]);
-    }
-
     private FolderDecision Create(MailboxChange.CreateFolders create, DateTimeOffset now)
     {
         if (folders.Count + create.Folders.Length > FolderBook.FoldersMost)
@@ -387,7 +316,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
     /// <summary>
     /// Returns the next message number, in the same way as <see cref="MailboxDecider"/> does for deliveries.
     /// </summary>
-    private MessageNumber Next(MessageNumber last, DateTimeOffset now)
+    public MessageNumber Next(MessageNumber last, DateTimeOffset now)
     {
         var number = MessageNumber.After(last, now);
         while (state.IsTaken(number))
@@ -399,7 +328,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
     }
 
     /// <summary>Assigns bits to new keywords. Returns false if the mailbox is at its keyword limit.</summary>
-    private bool TryName(ImmutableArray<string> keywords, ImmutableArray<StoreOperation>.Builder operations)
+    public bool TryName(ImmutableArray<string> keywords, ImmutableArray<StoreOperation>.Builder operations)
     {
         var known = folders.FindKeywords(keywords);
         string[] missing = keywords.IsEmpty ? []

@@ -246,6 +246,7 @@ internal sealed class MailboxActor : MailboxEntity, IWithStash, IDeliveryPartici
     {
         if (ledger.TryHandle(request, Asker, _waitsForQuiet, Waiting, Now))
         {
+            _waitsForQuiet |= ledger.NeedsReload;
             ContinueCopy(ledger);
             return;
         }

@@ -67,6 +67,9 @@ internal sealed class MailboxLedger(
 
     public long CollectionOctets { get; set; }
 
+    /// <inheritdoc cref="FolderDecision.NeedsReload"/>
+    public bool NeedsReload { get; private set; }
+
     /// <summary>The committed size of all folders and collections, in bytes.</summary>
     private long Octets => state.Octets + folders.OtherOctets + CollectionOctets;
 
@@ -279,6 +282,7 @@ internal sealed class MailboxLedger(
                 state.Apply(decision.Event);
             }
 
+            NeedsReload |= decision.NeedsReload;
             return true;
         }
 

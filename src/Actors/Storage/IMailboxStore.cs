@@ -10,7 +10,11 @@ namespace MailCluster.Actors.Storage;
 /// <param name="SpecialUse">A special-use attribute such as "\Sent" (RFC 6154 §2), or null.</param>
 public sealed record FolderImage(
     FolderId Folder, string Name, UidValidity UidValidity, Uid UidNext, ModSeq HighestModSeq, long Octets = 0,
-    string? SpecialUse = null);
+    string? SpecialUse = null)
+{
+    /// <inheritdoc cref="FolderPlace.OwnUidsFrom"/>
+    internal Uid OwnUidsFrom { get; init; }
+}
 
 /// <summary>The committed state of a mailbox, which its actor loads at startup.</summary>
 /// <param name="Inbox">The messages of INBOX, ascending by number.</param>

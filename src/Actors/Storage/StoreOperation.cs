@@ -76,7 +76,44 @@ public abstract record StoreOperation
     /// Records that the source message <paramref name="Key"/> was imported, in the same commit that adds the message.
     /// The write batch is refused if the key is already recorded, so nothing is imported twice.
     /// </summary>
-    public sealed record RecordImport(MailboxId Mailbox, string Key) : StoreOperation;
+    public sealed record RecordImport(MailboxId Mailbox, string Key) : StoreOperation
+    {
+        /// <summary>The message's body and the importer's note, by which a later pass follows the message.</summary>
+        internal (BodyId Body, string Note)? Link { get; init; }
+    }
+
+    /// <summary>Deletes the key of a message that the same write batch records under another key.</summary>
+    internal sealed record ForgetImport(MailboxId Mailbox, string Key) : StoreOperation;
+
+    /// <summary>Reserves the UIDs below <paramref name="OwnUidsFrom"/> for imported messages.</summary>
+    /// <param name="IsUnopened">True if no client has seen the folder with these UIDs.</param>
+    internal sealed record ReserveUids(MailboxId Mailbox, FolderId Folder, Uid OwnUidsFrom, bool IsUnopened)
+        : StoreOperation, IFolderWrite;
+
+    /// <summary>
+    /// Gives messages other UIDs and numbers, and skips those that are gone. They keep their POP3 unique-ids. The write
+    /// batch is refused if a client has opened the folder. Cached views must be read again, so the removals up to
+    /// <paramref name="ModSeq"/> count as forgotten.
+    /// </summary>
+    /// <param name="Shift">
+    /// If not 0, it is added to all UIDs of the folder, and the same write batch must change the UIDVALIDITY.
+    /// </param>
+    internal sealed record RenumberMessages(
+        MailboxId Mailbox,
+        FolderId Folder,
+        ImmutableArray<(MessageNumber Number, MessageNumber NewNumber, Uid Uid)> Messages,
+        uint Shift,
+        ModSeq ModSeq) : StoreOperation, IFolderWrite
+    {
+        public override long Weight => 256 + (32L * Messages.Length);
+
+        /// <summary>EXAMINE is recorded only for imported folders. A new UIDVALIDITY is safe after it.</summary>
+        public long RecentFromMax => Shift == 0 ? 0 : 1;
+
+        public long LastNumber => Messages.IsEmpty ? 0 : Messages[^1].NewNumber.Value;
+
+        public long UidNext => Messages.IsEmpty ? 0 : Messages[^1].Uid.Value + 1L;
+    }
 
     /// <summary>
     /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The write batch is refused

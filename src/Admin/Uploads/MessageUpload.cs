@@ -138,7 +138,7 @@ internal sealed class MessageUpload(IMailStore store, MessageImporter importer) 
         {
             var message = new ImportedMessage(
                 mailbox, headers.Key, headers.Origin, body.Body, body.Head, (uint)body.Octets, body.Chunks,
-                body.WireOctets) { Place = headers.Place };
+                body.WireOctets) { Place = headers.Place, Note = headers.Note };
             var verdict = await importer.ImportAsync(message, owner);
             if (verdict is not (ImportVerdict.Stored or ImportVerdict.StoredWithoutKeywords))
             {

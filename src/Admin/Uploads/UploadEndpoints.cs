@@ -26,7 +26,8 @@ internal static class UploadEndpoints
                 + $"{UploadHeaders.InternalDate} (required; RFC 3339), {UploadHeaders.UniqueId} (the POP3 unique-id), "
                 + $"{UploadHeaders.Flags} (seen answered flagged deleted draft) and {UploadHeaders.Folder} (a number "
                 + $"from prepareFolders; default INBOX). With a folder, {UploadHeaders.Keywords}, "
-                + $"{UploadHeaders.UidValidity} and {UploadHeaders.Uid} carry the other server's IMAP values. The "
+                + $"{UploadHeaders.UidValidity} and {UploadHeaders.Uid} carry the other server's IMAP values. "
+                + $"{UploadHeaders.SourceNote} is stored with the key, and listPassMarks returns it. The "
                 + "response has one result per part. Send a part again if its result is missing or unavailable.")
             .WithMetadata(new DisableRequestSizeLimitAttribute())
             .AddOpenApiOperationTransformer((operation, _, _) =>

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace MailCluster.Admin.Uploads;
 
 /// <summary>The MIME part headers of one uploaded message.</summary>
-internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPlace? Place)
+internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPlace? Place, string? Note)
 {
     /// <summary>1 to 64 characters 0x21 to 0x7E that name the message at its source. Required.</summary>
     public const string IdempotencyKey = "Idempotency-Key";
@@ -35,7 +35,11 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     /// <summary>IMAP keywords (RFC 9051 §2.3.2), separated by spaces.</summary>
     public const string Keywords = "Keywords";
 
+    /// <summary>Up to 200 characters 0x20 to 0x7E that are stored with the key, for a later pass.</summary>
+    public const string SourceNote = "Source-Note";
+
     private const int KeyLengthMax = 64;
+    private const int NoteLengthMax = 200;
 
     /// <summary>The characters allowed in a "flag-keyword" (RFC 9051 §9).</summary>
     private static readonly SearchValues<char> KeywordText = SearchValues.Create(
@@ -47,7 +51,7 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
         var key = Of(part, IdempotencyKey);
         var uniqueId = Of(part, UniqueId);
         fault = "";
-        if (key is not { Length: > 0 and <= KeyLengthMax } || key.AsSpan().ContainsAnyExceptInRange('!', '~'))
+        if (!IsKey(key))
         {
             fault = $"{IdempotencyKey} must be 1 to {KeyLengthMax} visible characters.";
         }
@@ -72,8 +76,20 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
             fault = $"{Folder}, {UidValidity} and {Uid} must be numbers, and {Keywords} valid IMAP keywords.";
         }
 
-        return fault.Length == 0 ? new UploadHeaders(key!, new MessageOrigin(date, flags, uniqueId), place) : null;
+        var note = Of(part, SourceNote);
+        if (!IsNote(note))
+        {
+            fault = $"{SourceNote} must be at most {NoteLengthMax} printable characters.";
+        }
+
+        return fault.Length == 0 ? new(key!, new MessageOrigin(date, flags, uniqueId), place, note) : null;
     }
+
+    public static bool IsKey(string? text) =>
+        text is { Length: > 0 and <= KeyLengthMax } && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
+
+    public static bool IsNote(string? text) =>
+        text is null || (text.Length <= NoteLengthMax && !text.AsSpan().ContainsAnyExceptInRange(' ', '~'));
 
     public static bool IsKeyword(string text) =>
         text.Length is > 0 and <= FolderBook.KeywordLengthMax && !text.AsSpan().ContainsAnyExcept(KeywordText);
@@ -105,7 +121,7 @@ internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPla
     private static bool TryReadNumber(string text, uint max, out uint number) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number <= max;
 
-    private static bool TryReadFlags(string text, out MessageAttributes flags)
+    public static bool TryReadFlags(string text, out MessageAttributes flags)
     {
         flags = MessageAttributes.None;
         foreach (var word in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))

@@ -46,7 +46,7 @@ internal sealed class ImportCollectionCommand(AdminClient client, string address
         {
             paths, into, replace, charset,
         };
-        var common = new ImportOptions(command);
+        var common = new ImportOptions(command, canMirror: false);
         command.SetExamples(
             $"import {kind.Word()} ann{extension} --mailbox ann@example.test",
             $"import {kind.Word()} takeout.zip --mailbox ann@example.test --dry-run");

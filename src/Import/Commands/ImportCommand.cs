@@ -62,6 +62,11 @@ internal static class ImportCommand
                     ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}.");
             var folder = arguments.GetRequiredValue(path);
             var isInboxOnly = arguments.GetValue(inboxOnly);
+            if (isInboxOnly && common.MirroringOf(arguments) != Mirroring.Off)
+            {
+                throw new CommandException(ExitCode.Usage, "--mirror must see all folders. Leave out --inbox-only.");
+            }
+
             return RunAsync(
                 common, arguments, terminal, folder,
                 () => isInboxOnly ? Inbox(new MaildirSource(folder, ids)) : MaildirFolders.Open(folder, ids),
@@ -89,7 +94,7 @@ internal static class ImportCommand
         uidl.AcceptOnlyFromAmong(XUidl);
         var sieve = SieveOption("none");
         var command = new Command("mbox", "Imports an mbox file") { path, format, uidl, sieve };
-        var common = new ImportOptions(command);
+        var common = new ImportOptions(command, canMirror: false);
         command.SetExamples("import mbox /var/mail/ann --mailbox ann@example.test");
         command.SetAction((arguments, cancellationToken) =>
         {
@@ -135,7 +140,10 @@ internal static class ImportCommand
         CancellationToken cancellationToken)
     {
         using var client = options.Target.Connect(arguments);
-        var screen = new ImportScreen(terminal, options.IsJson(arguments));
+        var screen = new ImportScreen(terminal, options.IsJson(arguments))
+        {
+            Mirroring = options.MirroringOf(arguments),
+        };
         var report = await ReportAsync(
             client, options.MailboxOf(arguments)!, path, options.IsDryRun(arguments), cancellationToken);
         try
@@ -143,7 +151,7 @@ internal static class ImportCommand
             var (folders, scripts) = (open(), Find(findScripts, report));
             if (isInboxOnly)
             {
-                report.OtherFolders = folders[0].Messages.OtherFolders;
+                (report.OtherFolders, report.IsInboxOnly) = (folders[0].Messages.OtherFolders, true);
             }
 
             await screen.RunAsync(client, report, folders, cancellationToken);

@@ -40,6 +40,12 @@ internal sealed class ImportImapCommand
             + "too. Default: imports no scripts",
     };
 
+    private readonly Option<string?> _pop3From = new("--pop3-from")
+    {
+        Description = "HOST or HOST:PORT of the old POP3 server (port 995, or STARTTLS on port 110), to keep the POP3 "
+            + "unique-ids. Default: assigns new ids",
+    };
+
     private readonly Option<bool> _insecure = new("--insecure")
     {
         Description = "Skips certificate verification, so a man in the middle could read passwords and mail",
@@ -52,6 +58,7 @@ internal sealed class ImportImapCommand
         command.Add(_user);
         command.Add(_list);
         command.Add(_passwordFile);
+        command.Add(_pop3From);
         command.Add(_sieveFrom);
         command.Add(_insecure);
         _access = new ImapAccessOptions(terminal, command);
@@ -162,7 +169,12 @@ internal sealed class ImportImapCommand
         List<string> leftOut = [];
         var folders = await account.ListAsync(leftOut.Add, cancellationToken);
         report.OtherFolders = [.. leftOut.Distinct()];
-        await new ImportScreen(_terminal, _common.IsJson(arguments))
+        if (Pop3ServerOf(arguments) is { } pop3 && folders is [{ IsInbox: true, Messages: ImapFolderSource inbox }, ..])
+        {
+            inbox.UniqueIds = new Pop3UniqueIds(pop3, user.User, password);
+        }
+
+        await new ImportScreen(_terminal, _common.IsJson(arguments)) { Mirroring = _common.MirroringOf(arguments) }
             .RunAsync(client, report, folders, cancellationToken);
         if (SieveServerOf(arguments) is { } sieve)
         {
@@ -173,6 +185,10 @@ internal sealed class ImportImapCommand
 
         return report;
     }
+
+    private ImapServer? Pop3ServerOf(ParseResult arguments) => arguments.GetValue(_pop3From) is not { } from ? null
+        : ImapServer.Parse(from, !arguments.GetValue(_insecure), Pop3UniqueIds.Port)
+            ?? throw new CommandException(ExitCode.Usage, $"--pop3-from: {from} is neither HOST nor HOST:PORT.");
 
     private ImapServer? SieveServerOf(ParseResult arguments) => arguments.GetValue(_sieveFrom) is not { } from ? null
         : ImapServer.Parse(from, !arguments.GetValue(_insecure), ManageSieveSource.Port)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Admin.Commands;
+using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Spectre.Console;
 
@@ -8,12 +9,15 @@ namespace MailCluster.Import.Commands;
 /// <summary>Shows an import's progress and results in the terminal.</summary>
 internal sealed class ImportScreen(Terminal terminal, bool isJson)
 {
+    public Mirroring Mirroring { get; init; }
+
     /// <exception cref="CommandException">At least one message was skipped.</exception>
     public static void Refuse(long skipped)
     {
         if (skipped > 0)
         {
-            throw new CommandException(ExitCode.Refused, $"{Number(skipped)} messages were not imported.");
+            throw new CommandException(
+                ExitCode.Refused, $"The import is incomplete: {Number(skipped)} items were skipped.");
         }
     }
 
@@ -23,13 +27,44 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         AdminClient client, ImportReport report, IReadOnlyList<SourceFolder> folders,
         CancellationToken cancellationToken)
     {
-        if (report.DryRun)
+        if (report.DryRun && Mirroring == Mirroring.Off)
         {
             await AccountImport.CountAsync(folders, report, cancellationToken);
             return;
         }
 
-        var import = new AccountImport(client, TimeProvider.System, report);
+        var import = new AccountImport(client, TimeProvider.System, report) { IsMirror = Mirroring != Mirroring.Off };
+        await RunAsync(import, report, folders, cancellationToken);
+        if (import.IsMirror)
+        {
+            await MirrorAsync(import.Deletions, report, cancellationToken);
+        }
+    }
+
+    private async Task MirrorAsync(MirrorDeletions? deletions, ImportReport report, CancellationToken cancellationToken)
+    {
+        if (deletions is null)
+        {
+            report.Skip(
+                "the deletions", "A folder could not be read completely, or changed while it was listed. Try again.");
+            return;
+        }
+
+        var size = $"{Number(deletions.Count)} of {Number(deletions.Total)} messages";
+        if (deletions.IsLarge && Mirroring != Mirroring.Confirmed && !report.DryRun
+            && (isJson || !terminal.IsInteractive || !terminal.Confirm($"Delete {size} of {report.Mailbox}?")))
+        {
+            report.Skip("the deletions", $"{size} are gone from the source. If that is right, repeat with --yes.");
+            return;
+        }
+
+        await deletions.RunAsync(cancellationToken);
+    }
+
+    private async Task RunAsync(
+        AccountImport import, ImportReport report, IReadOnlyList<SourceFolder> folders,
+        CancellationToken cancellationToken)
+    {
         var total = Math.Max(folders.Sum(static folder => folder.Messages.Total), 1);
         if (!isJson && terminal.IsInteractive)
         {
@@ -56,7 +91,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
             folders,
             done =>
             {
-                if (done * 10 / total > tenths && !isJson)
+                if (done * 10 / total > tenths && !isJson && !report.DryRun)
                 {
                     tenths = done * 10 / total;
                     terminal.Line($"{tenths * 10} %: {Number(report.Imported + report.AlreadyThere)} messages");
@@ -84,6 +119,8 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
                 : $"were imported, {Number(report.AlreadyThere)} were there already, "
                     + $"{Number(report.SkippedCount)} were skipped."));
         ShowFolders(report);
+        ShowChanges(report);
+        report.Warnings.ForEach(warning => Line($"Warning: {warning}"));
         Show(report.Scripts);
         if (report.LeftOut > 0)
         {
@@ -121,6 +158,28 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
     /// <summary>Prints names from another server without their control characters.</summary>
     private void Line(string text) =>
         terminal.Line(string.Concat(text.Select(static each => char.IsControl(each) ? '\uFFFD' : each)));
+
+    private void ShowChanges(ImportReport report)
+    {
+        var were = report.DryRun ? "would be" : "were";
+        (long Count, string Text)[] lines =
+        [
+            (report.Flagged, $"messages {were} given the flags that they have at the source."),
+            (report.Moved, $"messages {were} moved."),
+            (report.Deleted, $"messages {were} deleted."),
+            (report.Subscriptions, $"subscriptions {were} changed."),
+            (report.Renamed.Count,
+                $"folders {were} renamed: {string.Join(", ", report.Renamed.Select(static one => $"{one.From} to {one.To}"))}."),
+            (report.DeletedFolders.Count, $"folders {were} deleted: {string.Join(", ", report.DeletedFolders)}."),
+            (report.ChangedOnBothSides, "messages were changed both here and at the source, and stay as they are here."),
+            (report.NotFollowed, "messages were imported by an earlier version, so their changes are not followed."),
+            (report.WithNewUid, "messages have another UID than at the source, so clients may download them again."),
+        ];
+        foreach (var (count, text) in lines.Where(static line => line.Count > 0))
+        {
+            Line($"{Number(count)} {text}");
+        }
+    }
 
     private void ShowFolders(ImportReport report)
     {

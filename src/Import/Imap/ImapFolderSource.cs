@@ -1,8 +1,10 @@
+using System.Security.Cryptography;
 using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
 using MailKit.Net.Imap;
+using MimeKit;
 
 namespace MailCluster.Import.Imap;
 
@@ -16,6 +18,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 {
     /// <summary>Messages up to this size are held in memory.</summary>
     private const int SmallOctets = 4 * 1024 * 1024;
+
+    private const int HeadersPerFetch = 500;
 
     private const MessageSummaryItems Items = MessageSummaryItems.UniqueId | MessageSummaryItems.Flags
         | MessageSummaryItems.InternalDate | MessageSummaryItems.Size;
@@ -31,6 +35,15 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     public uint UidValidity { get; private set; }
 
+    /// <summary>Set for the inbox if its POP3 unique-ids are to be kept.</summary>
+    public Pop3UniqueIds? UniqueIds { get; set; }
+
+    public uint UidNext { get; private set; } = 1;
+
+    public bool IsComplete { get; private set; }
+
+    public IReadOnlyList<string> Warnings { get; private set; } = [];
+
     public bool HasUidsOrKeywords => true;
 
     public bool IsRemote => true;
@@ -38,15 +51,76 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     public async Task OpenAsync(CancellationToken cancellationToken)
     {
         var items = Labels is null ? Items : Items | MessageSummaryItems.GMailMessageId;
-        var (uidValidity, messages) = await account.ReadAsync(
+        var (opened, before, messages) = await account.ReadAsync(
             path,
-            async folder => (folder.UidValidity, folder.Count == 0 ? []
+            async folder => (folder, folder.Count, folder.Count == 0 ? []
                 : await folder.FetchAsync(0, -1, new FetchRequest(items), cancellationToken)),
             cancellationToken);
-        _uidValidity = uidValidity;
+        _uidValidity = opened.UidValidity;
         _messages = [.. messages.Where(message => message.UniqueId.Id > 0 && Labels?.Belongs(message, path) != false)
             .DistinctBy(static message => message.UniqueId.Id).OrderBy(static message => message.UniqueId.Id)];
         UidValidity = _messages.Count > 0 && _messages[^1].UniqueId.Id > ForeignUid.Most ? 0 : _uidValidity;
+        UidNext = opened.UidNext is { Id: > 0 and <= ForeignUid.Most } next ? next.Id : 1;
+        IsComplete = messages.Count(static message => message.UniqueId.Id > 0) >= Math.Min(before, opened.Count);
+        Warnings = [.. SourceFolder.NameWarnings(path.Split(opened.DirectorySeparator)), .. ListingWarnings(before)];
+    }
+
+    /// <summary>The size and the arrival date, which a move keeps too, are compared before the header.</summary>
+    public string? IdentityOf(SourceMessage message)
+    {
+        try
+        {
+            using var content = message.Open().Content;
+            return IdentityOf(HeaderList.Load(content));
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    public async Task<Dictionary<string, string?>> IdentifyAsync(
+        IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken)
+    {
+        Dictionary<uint, string?> found = [];
+        foreach (var uids in messages.Select(static message => new UniqueId(message.Uid)).Chunk(HeadersPerFetch))
+        {
+            await InFolderAsync(
+                async folder =>
+                {
+                    var request = new FetchRequest(MessageSummaryItems.UniqueId | MessageSummaryItems.Headers);
+                    foreach (var summary in await folder.FetchAsync(uids, request, cancellationToken))
+                    {
+                        found[summary.UniqueId.Id] = IdentityOf(summary.Headers);
+                    }
+                },
+                cancellationToken);
+        }
+
+        return messages.ToDictionary(static message => message.Key, message => found.GetValueOrDefault(message.Uid));
+    }
+
+    public async Task<IReadOnlyList<SourceMessage>> WithUniqueIdsAsync(
+        IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken)
+    {
+        if (UniqueIds is null || messages.Count == 0)
+        {
+            return messages;
+        }
+
+        var identities = await IdentifyAsync(messages, cancellationToken);
+        var ids = await UniqueIds.FindAsync(
+            messages.Where(message => identities[message.Key] is not null)
+                .Select(message => (message.Key, identities[message.Key]!)),
+            cancellationToken);
+        return
+        [
+            .. messages.Select(message => message with
+            {
+                Origin = message.Origin with { UniqueId = ids.GetValueOrDefault(message.Key) },
+                LacksUniqueId = !ids.ContainsKey(message.Key),
+            }),
+        ];
     }
 
     public IEnumerable<SourceMessage> Read()
@@ -73,8 +147,6 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 LosesFlags = !keywords.All(UploadHeaders.IsKeyword),
             };
         }
-
-        Forget([]);
     }
 
     public async Task FetchAsync(IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken)
@@ -91,6 +163,30 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         foreach (var message in missing[false])
         {
             await FetchLargeAsync(new UniqueId(message.Uid), cancellationToken);
+        }
+    }
+
+    public static string? IdentityOf(HeaderList? headers)
+    {
+        using var digest = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (var header in headers ?? [])
+        {
+            digest.AppendData([.. header.RawField, .. header.RawValue.Where(static octet => octet != '\r')]);
+        }
+
+        return headers is { Count: > 0 } ? SourceKey.Of("h", digest.GetHashAndReset()) : null;
+    }
+
+    private IEnumerable<string> ListingWarnings(int announced)
+    {
+        if (!IsComplete)
+        {
+            yield return $"the old server announced {announced} messages but listed {_messages.Count}.";
+        }
+
+        if (_messages.Count(static message => message.InternalDate is null) is > 0 and var undated)
+        {
+            yield return $"{undated} messages have no readable arrival date, and get today's.";
         }
     }
 

@@ -22,6 +22,7 @@ internal static partial class PasswdFile
     /// <param name="now">Accounts of a shadow file that expired before this time are suspended.</param>
     public static void Read(string text, UserList list, DateTimeOffset now)
     {
+        HashSet<string> named = ["ALLOW_NETS", "NOLOGIN", "FAIL"];
         foreach (var (index, line) in TextFile.Lines(text).Index())
         {
             var fields = line.Split(':');
@@ -54,11 +55,22 @@ internal static partial class PasswdFile
                 list.Warn(number, $"allow_nets of {name} is not imported: the user may log in from any address");
             }
 
+            foreach (var extra in ExtraNames(fields).Where(extra => named.Add(extra.ToUpperInvariant())))
+            {
+                list.Warn(number, $"the field {extra} is not imported, here or in later lines");
+            }
+
             list.AddUser(
                 number, name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now),
                 fullName: FullName(fields));
         }
     }
+
+    /// <summary>Extra fields come eighth, where a shadow file has numbers. Values may have colons.</summary>
+    private static IEnumerable<string> ExtraNames(string[] fields) =>
+        string.Join(':', fields.Skip(7)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)
+            .Select(static extra => extra.Split('=')[0].Trim(':'))
+            .Where(static extra => extra.Length > 0 && char.IsAsciiLetter(extra[0]));
 
     /// <summary>The name is the first part of the gecos field. In a shadow file, that field is a number.</summary>
     private static string? FullName(string[] fields) =>

@@ -46,7 +46,7 @@ public sealed class MailboxState
     {
         LastNumber = inbox.IsEmpty ? lastNumber : new(Math.Max(lastNumber.Value, inbox[^1].Number.Value));
         ModSeq = modSeq;
-        UidNext = uidNext;
+        ImportedUidNext = uidNext;
         Generation = modSeq.Value;
         _snapshot = new MaildropSnapshot(mailbox, Generation, inbox, foreign);
         _taken = taken.IsEmpty ? null : [.. taken];
@@ -65,7 +65,13 @@ public sealed class MailboxState
     public ModSeq ModSeq { get; private set; }
 
     /// <summary>The next UID of INBOX, counting uncommitted messages (RFC 9051 §2.3.1.1).</summary>
-    public Uid UidNext { get; private set; }
+    public Uid UidNext => new(Math.Max(ImportedUidNext.Value, OwnUidsFrom.Value));
+
+    /// <inheritdoc cref="Folders.FolderPlace.ImportedUidNext"/>
+    internal Uid ImportedUidNext { get; private set; }
+
+    /// <inheritdoc cref="Folders.FolderPlace.OwnUidsFrom"/>
+    internal Uid OwnUidsFrom { get; set; }
 
     /// <summary>The MODSEQ of the last published event. It keeps increasing across restarts.</summary>
     public long Generation { get; private set; }
@@ -88,7 +94,7 @@ public sealed class MailboxState
     public bool IsAnyLeaving => _leaving.Count > 0;
 
     /// <summary>Ensures that no UID below this one is assigned from now on.</summary>
-    public void SkipUids(Uid next) => UidNext = new Uid(Math.Max(UidNext.Value, next.Value));
+    public void SkipUids(Uid next) => ImportedUidNext = new Uid(Math.Max(ImportedUidNext.Value, next.Value));
 
     /// <summary>Reserves the event's ids, so that no later event gets them.</summary>
     public void Apply(MailboxEvent @event)
@@ -98,9 +104,9 @@ public sealed class MailboxState
             case MailboxEvent.MessageAdded added:
                 var isInbox = added.Folder == FolderId.Inbox;
                 Debug.Assert(added.Number.Value > LastNumber.Value);
-                Debug.Assert(!isInbox || added.Uid.Value >= UidNext.Value);
+                Debug.Assert(!isInbox || added.Uid.Value >= ImportedUidNext.Value);
                 LastNumber = added.Number;
-                UidNext = isInbox ? new Uid(added.Uid.Value + 1) : UidNext;
+                ImportedUidNext = isInbox ? new Uid(added.Uid.Value + 1) : ImportedUidNext;
                 ModSeq = added.ModSeq;
                 if (added.ForeignUniqueId is { } text && ForeignUniqueId.AsNumber(text) is { } alike)
                 {

@@ -27,7 +27,7 @@ internal static class ContentFeatures
         OfUser("folder", "id").InFiles(
             Mail,
             "id name uidvalidity uid_next highest_modseq last_number subscribed octets oldest special_use recent_from "
-            + "messages unseen deleted recent wire_octets"),
+            + "messages unseen deleted recent wire_octets own_uids_from"),
         OfUser("removed_folder", "id").Transient("it only names the folders of removed mail"),
         OfUser("mailbox", "id", owner: "id").Transient("it holds counters"));
 

@@ -115,6 +115,9 @@ internal sealed class CommitBatch
                 StoreOperation.InsertKeyword keyword => Add(keyword, keyword.Mailbox.Value),
                 StoreOperation.RaiseRecent raise => Add(raise, raise.Mailbox.Value),
                 StoreOperation.SetUids uids => Add(uids, uids.Mailbox.Value),
+                StoreOperation.ReserveUids reserve => Add(reserve, reserve.Mailbox.Value),
+                StoreOperation.RenumberMessages renumber => Add(renumber, renumber.Mailbox.Value),
+                StoreOperation.ForgetImport forget => Add(forget, forget.Mailbox.Value),
                 StoreOperation.HideCopy hide => Add(hide, hide.Mailbox.Value),
                 StoreOperation.WriteCollections write => Add(write, write.Mailbox.Value),
                 StoreOperation.EndCopy end => Add(end, end.Mailbox.Value),
@@ -327,6 +330,8 @@ internal sealed class CommitBatch
 
         Columns.ImportMailbox.Add(import.Mailbox.Value);
         Columns.ImportKey.Add(import.Key);
+        Columns.ImportBody.Add(import.Link?.Body.Value);
+        Columns.ImportNote.Add(import.Link?.Note);
         return null;
     }
 

@@ -72,6 +72,8 @@ internal sealed class CommitColumns
     public readonly List<long?> ForeignNumber = [];
     public readonly List<long> ImportMailbox = [];
     public readonly List<string> ImportKey = [];
+    public readonly List<long?> ImportBody = [];
+    public readonly List<string?> ImportNote = [];
 
     public readonly List<long> ReceiptRequester = [];
     public readonly List<int> ReceiptSlot = [];
@@ -173,6 +175,7 @@ internal sealed class CommitColumns
         FolderId.Clear, FolderFirstNumber.Clear, FolderFirstUid.Clear, FolderFirstModSeq.Clear, FolderNumber.Clear,
         FolderUid.Clear, FolderModSeq.Clear, FolderOctets.Clear, FolderOldest.Clear, ForeignMailbox.Clear,
         ForeignId.Clear, ForeignNumber.Clear, ImportMailbox.Clear, ImportKey.Clear, TakeBody.Clear, TakeId.Clear,
+        ImportBody.Clear, ImportNote.Clear,
         SpoolId.Clear, SpoolMailbox.Clear, SpoolShard.Clear, SpoolBody.Clear, SpoolOctets.Clear,
         SpoolWireOctets.Clear, SpoolSender.Clear, SpoolRecipient.Clear, SpoolBodyType.Clear, SpoolUtf8.Clear,
         SpoolUser.Clear, SpoolQueued.Clear, SpoolAttempts.Clear, SpoolNext.Clear, SpoolError.Clear, SpoolTraits.Clear,

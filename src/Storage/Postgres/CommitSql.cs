@@ -81,8 +81,9 @@ internal static class CommitSql
         + "THEN refuse('MC003', 'an imported POP3 unique-id has already been used') END FROM taken";
 
     public const string RecordImports =
-        "WITH noted AS (INSERT INTO import_mark (mailbox, source, since) "
-        + "SELECT unnest($1::bigint[]), unnest($2::text[]), $3 ON CONFLICT DO NOTHING RETURNING 1) "
+        "WITH noted AS (INSERT INTO import_mark (mailbox, source, since, body, note) "
+        + "SELECT unnest($1::bigint[]), unnest($2::text[]), $3, unnest($4::bigint[]), unnest($5::text[]) "
+        + "ON CONFLICT DO NOTHING RETURNING 1) "
         + "SELECT CASE WHEN count(*) <> cardinality($1) "
         + "THEN refuse('MC003', 'a message has already been imported') END FROM noted";
 

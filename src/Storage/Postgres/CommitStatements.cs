@@ -51,7 +51,8 @@ internal sealed class CommitStatements : IDisposable
             (() => c.ForeignMailbox.Count > 0, Command(
                 CommitSql.TakeForeign, List(c.ForeignMailbox), List(c.ForeignId), List(c.ForeignNumber))),
             (() => c.ImportMailbox.Count > 0, Command(
-                CommitSql.RecordImports, List(c.ImportMailbox), List(c.ImportKey), Now())),
+                CommitSql.RecordImports, List(c.ImportMailbox), List(c.ImportKey), Now(), List(c.ImportBody),
+                List(c.ImportNote))),
             (() => c.MessageMailbox.Count > 0, InsertMessages(c)),
             (() => c.FolderMailbox.Count > 0, Command(
                 CommitSql.WriteFolders, List(c.FolderMailbox), List(c.FolderId), List(c.FolderFirstNumber),

@@ -70,6 +70,19 @@ internal static class FolderSql
         + "AND id = $2 RETURNING 1), m AS (UPDATE mailbox SET next_uidvalidity = greatest(next_uidvalidity, $3 + 1) "
         + "WHERE id = $1) SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder does not exist') END FROM f";
 
+    private const string BeginRenumbering =
+        "WITH f AS (UPDATE folder SET highest_modseq = $3, last_number = greatest(last_number, $5), "
+        + "uid_next = greatest(uid_next, $6) WHERE mailbox = $1 AND id = $2 AND highest_modseq <= $3 "
+        + "AND recent_from <= $4 RETURNING 1), m AS (UPDATE mailbox SET tombstone_floor = $3 WHERE id = $1) "
+        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder does not exist, or a client has opened it') "
+        + "END FROM f";
+
+    private const string Renumber =
+        "UPDATE message m SET number = u.new_number, uid = u.uid, "
+        + "foreign_unique_id = coalesce(m.foreign_unique_id, nullif(m.number, u.new_number)::text) "
+        + "FROM (SELECT unnest($3::bigint[]) AS number, unnest($4::bigint[]) AS new_number, "
+        + "unnest($5::bigint[]) AS uid) u WHERE m.mailbox = $1 AND m.number = u.number AND m.folder = $2";
+
     // A moved message lives on in another folder, so it must not be restorable here.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";
 
@@ -88,7 +101,7 @@ internal static class FolderSql
             {
                 foreach (var statement in operations[index] is StoreOperation.WriteCollections write
                     ? CollectionSql.Of(write).Prepend((BeginCollections, CollectionSql.BeginValues(write)))
-                    : Of(operations[index], isKept, now))
+                    : Of(operations[index], isKept, now).Concat(OfImport(operations[index])))
                 {
                     yield return statement;
                 }
@@ -168,6 +181,35 @@ internal static class FolderSql
             case StoreOperation.DeleteMessages { IsMove: true } moved when isKept:
                 yield return (ForgetMoved,
                     [moved.Mailbox.Value, moved.Numbers.Select(static number => number.Value).ToArray()]);
+                break;
+        }
+    }
+
+    private static IEnumerable<(string Sql, object[] Values)> OfImport(StoreOperation operation)
+    {
+        switch (operation)
+        {
+            case StoreOperation.ForgetImport forget:
+                yield return (MailboxSql.ForgetImport, [forget.Mailbox.Value, forget.Key]);
+                break;
+            case StoreOperation.ReserveUids reserve:
+                yield return (MailboxSql.ReserveUids,
+                [
+                    reserve.Mailbox.Value, reserve.Folder.Value, (long)reserve.OwnUidsFrom.Value,
+                    reserve.IsUnopened ? 1 : 0,
+                ]);
+                break;
+            case StoreOperation.RenumberMessages change:
+                var (mailbox, folder) = (change.Mailbox.Value, change.Folder.Value);
+                yield return (BeginRenumbering,
+                    [mailbox, folder, change.ModSeq.Value, change.RecentFromMax, change.LastNumber, change.UidNext]);
+                yield return change.Shift > 0 ? (MailboxSql.ShiftUids, [mailbox, folder, (long)change.Shift])
+                    : (Renumber,
+                    [
+                        mailbox, folder, change.Messages.Select(static each => each.Number.Value).ToArray(),
+                        change.Messages.Select(static each => each.NewNumber.Value).ToArray(),
+                        change.Messages.Select(static each => (long)each.Uid.Value).ToArray(),
+                    ]);
                 break;
         }
     }

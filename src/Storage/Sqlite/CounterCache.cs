@@ -186,6 +186,6 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
         _tombstoneTrim.Bind(2, floor);
         _tombstoneTrim.Run();
         mailbox.Tombstones -= database.Changes;
-        mailbox.TombstoneFloor = floor;
+        mailbox.TombstoneFloor = Math.Max(mailbox.TombstoneFloor, floor);
     }
 }

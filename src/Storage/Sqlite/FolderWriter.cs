@@ -176,6 +176,58 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
         return null;
     }
 
+    public string? Reserve(StoreOperation.ReserveUids reserve)
+    {
+        Run(
+            MailboxSql.ReserveUids, reserve.Mailbox.Value, (long)reserve.Folder.Value, (long)reserve.OwnUidsFrom.Value,
+            reserve.IsUnopened ? 1L : 0L);
+        return null;
+    }
+
+    public string? Renumber(StoreOperation.RenumberMessages change)
+    {
+        var mailbox = counters.Find(change.Mailbox.Value);
+        if (mailbox?.Find(change.Folder.Value) is not { } folder || change.ModSeq.Value < mailbox.ModSeq)
+        {
+            return "the folder does not exist, or the MODSEQ has already been used";
+        }
+
+        Run(
+            "UPDATE folder SET own_uids_from = own_uids_from WHERE mailbox = ?1 AND id = ?2 AND recent_from <= ?3",
+            mailbox.Mailbox, (long)folder.Folder, change.RecentFromMax);
+        if (database.Changes != 1)
+        {
+            return "a client has opened the folder";
+        }
+
+        if (change.Shift > 0)
+        {
+            Run(MailboxSql.ShiftUids, mailbox.Mailbox, (long)folder.Folder, (long)change.Shift);
+        }
+
+        foreach (var (number, newNumber, uid) in change.Messages)
+        {
+            Run(
+                "UPDATE message SET number = ?4, uid = ?5, foreign_unique_id = coalesce(foreign_unique_id, "
+                + "CAST(nullif(number, ?4) AS TEXT)) WHERE mailbox = ?1 AND number = ?2 AND folder = ?3",
+                mailbox.Mailbox, number.Value, (long)folder.Folder, newNumber.Value, (long)uid.Value);
+        }
+
+        mailbox.LastNumber = Math.Max(mailbox.LastNumber, change.LastNumber);
+        folder.LastNumber = Math.Max(folder.LastNumber, change.LastNumber);
+        folder.UidNext = Math.Max(folder.UidNext, change.UidNext);
+        mailbox.ModSeq = mailbox.TombstoneFloor = folder.HighestModSeq = change.ModSeq.Value;
+        counters.Dirty(mailbox);
+        counters.Dirty(folder);
+        return null;
+    }
+
+    public string? Forget(StoreOperation.ForgetImport forget)
+    {
+        Run(MailboxSql.ForgetImport, forget.Mailbox.Value, forget.Key);
+        return null;
+    }
+
     public string? Hide(StoreOperation.HideCopy hide)
     {
         // The statement copies the folder's row, which must include the earlier write batches of this transaction.

@@ -43,7 +43,7 @@ internal sealed class UnitWriter(
         "INSERT OR IGNORE INTO foreign_unique_id (mailbox, unique_id, number) VALUES (?, ?, ?)");
 
     private readonly Statement _recordImport = database.Get(
-        "INSERT OR IGNORE INTO import_mark (mailbox, source, since) VALUES (?, ?, ?)");
+        "INSERT OR IGNORE INTO import_mark (mailbox, source, since, body, note) VALUES (?, ?, ?, nullif(?, 0), ?)");
 
     // A separate SELECT is cheaper than RETURNING in the next two statements, which needs a temporary table.
     private readonly Statement _findMessage = database.Get(
@@ -98,6 +98,9 @@ internal sealed class UnitWriter(
                 StoreOperation.InsertKeyword keyword => _folders.Insert(keyword),
                 StoreOperation.RaiseRecent raise => _folders.Raise(raise),
                 StoreOperation.SetUids uids => _folders.Set(uids),
+                StoreOperation.ReserveUids reserve => _folders.Reserve(reserve),
+                StoreOperation.RenumberMessages renumber => _folders.Renumber(renumber),
+                StoreOperation.ForgetImport forget => _folders.Forget(forget),
                 StoreOperation.HideCopy hide => _folders.Hide(hide),
                 StoreOperation.EndCopy end => _folders.End(end),
                 StoreOperation.WriteCollections write => CollectionRowWriter.Write(database, counters, write),
@@ -333,6 +336,8 @@ internal sealed class UnitWriter(
         _recordImport.Bind(1, import.Mailbox.Value);
         _recordImport.Bind(2, import.Key);
         _recordImport.Bind(3, time.GetUtcNow().ToUnixTimeMilliseconds());
+        _recordImport.Bind(4, import.Link?.Body.Value ?? 0);
+        _recordImport.Bind(5, import.Link?.Note);
         _recordImport.Run();
         return database.Changes == 1 ? null : "a message has already been imported";
     }

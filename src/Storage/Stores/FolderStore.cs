@@ -200,7 +200,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private static FolderCounts ReadCounts(ISqlRow row) =>
         new((int)row.Number(7), (int)row.Number(8), (int)row.Number(9), (int)row.Number(10), row.Number(11));
 
-    private static FolderMessage Read(ISqlRow row) => new(
+    public static FolderMessage Read(ISqlRow row) => new(
         new MessageNumber(row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
         new BodyId(row.Number(3)), (uint)row.Number(4), (uint)row.Number(5), row.Number(6),
         (MessageTraits)row.Number(7), (MessageAttributes)row.Number(8), row.Number(9))

@@ -14,7 +14,7 @@ internal static class MailboxSql
         + "max(m.internal_date) FROM mailbox b LEFT JOIN message m ON m.mailbox = b.id WHERE b.id = $1 GROUP BY b.id";
 
     public const string ListFolders =
-        "SELECT id, name, uidvalidity, uid_next, highest_modseq, last_number, octets, special_use "
+        "SELECT id, name, uidvalidity, uid_next, highest_modseq, last_number, octets, special_use, own_uids_from "
         + "FROM folder WHERE mailbox = $1 ORDER BY id";
 
     public const string ListTakenNumbers =
@@ -43,6 +43,16 @@ internal static class MailboxSql
 
     public const string DeleteMessages = "DELETE FROM message WHERE mailbox = $1 AND folder = $2 AND removed IS NULL";
 
+    public const string ForgetImport = "DELETE FROM import_mark WHERE mailbox = $1 AND source = $2";
+
+    /// <summary>$4 is 1 if no client has opened the folder with these UIDs.</summary>
+    public const string ReserveUids =
+        "UPDATE folder SET own_uids_from = $3, recent_from = CASE WHEN $4 = 1 THEN 0 ELSE recent_from END "
+        + "WHERE mailbox = $1 AND id = $2";
+
+    public const string ShiftUids =
+        "UPDATE message SET uid = uid + $3 WHERE mailbox = $1 AND folder = $2 AND removed IS NULL";
+
     public const string Subscribe = "INSERT INTO subscription (mailbox, name) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 
     public const string Unsubscribe = "DELETE FROM subscription WHERE mailbox = $1 AND name = $2";
@@ -69,7 +79,10 @@ internal static class MailboxSql
         new Uid((uint)row.Number(3)),
         new ModSeq(row.Number(4)),
         row.Number(6),
-        row.IsNull(7) ? null : row.Text(7));
+        row.IsNull(7) ? null : row.Text(7))
+    {
+        OwnUidsFrom = new Uid((uint)row.Number(8)),
+    };
 
     private static DateTimeOffset? Date(ISqlRow row, int column) =>
         row.IsNull(column) ? null : DateTimeOffset.FromUnixTimeMilliseconds(row.Number(column));

@@ -96,6 +96,12 @@ public sealed class WireFormatTests : ISourceRefSerializer
         ["import-into-folder"] =
             new MailboxProtocol.Change(new MailboxChange.Import(new(2), Put, "k", "u", new(7), new Uid(9)), Bodies),
         ["end-import"] = Change(new MailboxChange.EndImport(new(2))),
+        ["import-move"] = Change(new MailboxChange.Import(new(2), Put, "k", null, new(7), new Uid(9))
+        {
+            Note = "n", Before = new(new(3), new(100), "o"),
+        }),
+        ["adopt-uids"] = Change(new MailboxChange.AdoptUids(new(2), new(7), new Uid(9))),
+        ["renumber"] = Change(new MailboxChange.Renumber(new(2), Numbers, [new(1), new(2), new(3)])),
         ["change-part"] = new ChangeMailbox { Mailbox = 3, Change = Bytes, Transfer = 9, Before = 10, IsMore = true },
         ["changed"] = new MailboxProtocol.Changed(new(ChangeOutcome.Done, new ModSeq(300), new(7), new Uid(9))),
         ["parts-missing"] = ClusterChanges.PartsMissing,

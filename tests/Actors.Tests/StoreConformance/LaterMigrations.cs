@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoPasses +
         UndoExpiryArchiveMetadata +
         UndoUserMoves +
         UndoSwitches +
@@ -55,6 +56,10 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    private const string UndoPasses =
+        "ALTER TABLE import_mark DROP COLUMN body; ALTER TABLE import_mark DROP COLUMN note; "
+        + "ALTER TABLE folder DROP COLUMN own_uids_from; ";
 
     private const string UndoSwitches =
         "ALTER TABLE account DROP COLUMN switches_off; ALTER TABLE account DROP COLUMN switches_on; "

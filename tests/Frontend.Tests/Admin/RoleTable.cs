@@ -132,6 +132,10 @@ internal static class RoleTable
         new("POST mailboxes/{address}/messages/known", Who.Host, null, """{"keys":[]}"""),
         new("POST mailboxes/{address}/folders", Who.Host, "mailbox.folders", """{"folders":[{"name":"A"}]}"""),
         new("POST mailboxes/{address}/folders/ended", Who.Host, "mailbox.upload-end", """{"folders":[]}"""),
+        new("GET mailboxes/{address}/pass/folders", Who.Host),
+        new("GET mailboxes/{address}/pass/marks", Who.Host),
+        new("POST mailboxes/{address}/pass/changes", Who.Host, "mailbox.pass", "{}"),
+        new("POST mailboxes/{address}/pass/uids", Who.Host, "mailbox.pass", """{"folder":1,"uidValidity":7}"""),
     ];
 
     /// <summary>The queue is empty and there is no cluster, so these rows record nothing.</summary>

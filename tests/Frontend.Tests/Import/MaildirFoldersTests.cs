@@ -1,7 +1,9 @@
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Import;
@@ -122,18 +124,18 @@ public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<Runnin
         foreach (var folder in after.Folders.Where(folder => folder.Name is "INBOX" or "Sent"))
         {
             var view = await LoadAsync(mailbox, folder);
-            Assert.Equal(2, view.Count);
-            Assert.Equal(1u, view[0].Uid.Value);
-            Assert.True(view[1].Uid.Value >= ForeignUid.OwnFrom);
+            Assert.Equal([1u, 2u], view.Messages().Select(message => message.Uid.Value));
         }
     }
 
     [Fact]
-    public async Task A_folder_with_mail_of_its_own_keeps_its_UIDs_and_the_report_says_so()
+    public async Task A_selected_folder_with_mail_of_its_own_keeps_its_UIDs_and_the_report_says_so()
     {
         Write("cur/17.a:2,");
         await ImportAsync("own@folders.test");
-        var (_, before) = await FoldersAsync("own@folders.test");
+        var (owner, before) = await FoldersAsync("own@folders.test");
+        await node.Node.Services.GetRequiredService<OpenFolders>()
+            .ChangeAsync(owner, new MailboxChange.SeeRecent(FolderId.Inbox, new Uid(2)), []);
         Write("cur/18.b:2,");
         WriteList("", 0, (1, "17.a"), (2, "18.b"));
 

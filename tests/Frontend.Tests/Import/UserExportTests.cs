@@ -160,7 +160,7 @@ public sealed class UserExportTests
 
     [Theory]
     [InlineData("a:$6$s$h\r b : $6$s$i \r", "a@d=$6$s$h b@d=$6$s$i")]
-    [InlineData("  # old\na:$6$s$h::::::x=y\tnologin=1\nb:$6$s$h:NoLogin\n", "a@d=$6$s$hoff b@d=$6$s$hoff")]
+    [InlineData("  # old\na:$6$s$h::::::x=y\tnologin=1\nb:$6$s$h:NoLogin\n", "a@d=$6$s$hoff b@d=$6$s$hoff warning:2")]
     [InlineData("a:$6$s$h:1:1::/h:/usr/sbin/nologin\n", "a@d=$6$s$h")]
     [InlineData("a:$6$s$h:9:0:99999:7::1:\nb:$6$s$h:9:0:99999:7::20000:\n", "a@d=$6$s$hoff b@d=$6$s$h")]
     [InlineData("a:{PLAIN}one \nb:{PLAIN}t:wo\n", "fault:1 fault:2")]

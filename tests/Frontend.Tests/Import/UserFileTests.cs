@@ -102,6 +102,8 @@ public sealed class UserFileTests
                 ("carol@x.test", null, false, 5)],
             list.Users.Select(user => (user.Address, user.Password, user.Suspended, user.Line)));
         Assert.Equal([new ImportNote(6, "it is not user:password:…")], list.Faults);
+        Assert.Contains(
+            new ImportNote(3, "the field userdb_quota_rule is not imported, here or in later lines"), list.Warnings);
     }
 
     [Fact]

@@ -51,6 +51,22 @@ internal static class ChangeWire
         },
         MailboxChange.Import import => new() { Import = Write(import, bodies) },
         MailboxChange.EndImport end => new() { EndImport = end.Folder.Value },
+        MailboxChange.AdoptUids adopt => new()
+        {
+            AdoptUids = new()
+            {
+                Folder = adopt.Folder.Value, UidValidity = adopt.UidValidity.Value, UidNext = adopt.UidNext.Value,
+            },
+        },
+        MailboxChange.Renumber renumber => new()
+        {
+            Renumber = new()
+            {
+                Folder = renumber.Folder.Value,
+                Numbers = Write(renumber.Numbers),
+                Uids = { renumber.Uids.Select(static uid => uid.Value) },
+            },
+        },
         _ => throw new UnreachableException(),
     };
 
@@ -76,6 +92,11 @@ internal static class ChangeWire
                 new(change.SeeRecent.Folder), new Uid(change.SeeRecent.UidNext)), []),
             Wire.FolderChange.ChangeOneofCase.Import => (Read(change.Import), BodiesOf(change.Import.Put)),
             Wire.FolderChange.ChangeOneofCase.EndImport => (new MailboxChange.EndImport(new(change.EndImport)), []),
+            Wire.FolderChange.ChangeOneofCase.AdoptUids => (new MailboxChange.AdoptUids(
+                new(change.AdoptUids.Folder), new(change.AdoptUids.UidValidity), new(change.AdoptUids.UidNext)), []),
+            Wire.FolderChange.ChangeOneofCase.Renumber => (new MailboxChange.Renumber(
+                new(change.Renumber.Folder), Read(change.Renumber.Numbers),
+                [.. change.Renumber.Uids.Select(static uid => new Uid(uid))]), []),
             _ => null,
         };
 
@@ -106,6 +127,17 @@ internal static class ChangeWire
             written.UniqueId = uniqueId;
         }
 
+        if (import.Note is { } note)
+        {
+            written.Note = note;
+        }
+
+        if (import.Before is { } before)
+        {
+            written.FormerKey = before.Key;
+            (written.Put.From, written.Put.Moved) = (before.Folder.Value, Write([before.Number]));
+        }
+
         return written;
     }
 
@@ -114,7 +146,11 @@ internal static class ChangeWire
         var put = Read(import.Put);
         return new(
             put.Folder, put.Messages[0], import.Key, import.HasUniqueId ? import.UniqueId : null,
-            new UidValidity(import.UidValidity), new Uid(import.Uid));
+            new UidValidity(import.UidValidity), new Uid(import.Uid))
+        {
+            Note = import.HasNote ? import.Note : null,
+            Before = put is { From: { } from, Moved: [var number] } ? new(from, number, import.FormerKey) : null,
+        };
     }
 
     private static Wire.SetFlags Write(MailboxChange.SetFlags set)

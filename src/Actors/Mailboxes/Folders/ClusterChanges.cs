@@ -37,7 +37,7 @@ internal static class ClusterChanges
     {
         // These changes may be repeated even without a key.
         var isRepeatable = change.Value is MailboxChange.SetFlags or MailboxChange.Subscribe or MailboxChange.SeeRecent
-            or MailboxChange.Import or MailboxChange.EndImport;
+            or MailboxChange.Import or MailboxChange.EndImport or MailboxChange.AdoptUids;
         var encoded = ChangeWire.Write(change.Value, change.Bodies);
         var octets = encoded.CalculateSize();
         if (octets > PartOctets)

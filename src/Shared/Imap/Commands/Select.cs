@@ -60,8 +60,9 @@ internal static class Select
 
     private static void End(ImapSession session, FolderRow folder, bool isReadOnly)
     {
-        var uidNext = session.Selection!.View.UidNext;
-        if (!isReadOnly && uidNext.Value > folder.RecentFrom.Value)
+        // EXAMINE leaves \Recent alone. It writes only once to an imported folder, whose UIDs are final from then on.
+        var uidNext = isReadOnly ? new Uid(1) : session.Selection!.View.UidNext;
+        if (uidNext.Value > folder.RecentFrom.Value)
         {
             // A failure here is harmless: the same messages are reported as \Recent again.
             session.Ask(

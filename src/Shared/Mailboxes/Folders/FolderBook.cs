@@ -166,7 +166,17 @@ public sealed class FolderPlace(
     public UidValidity UidValidity { get; set; } = uidValidity;
 
     /// <summary>The next UID. It is not used for INBOX, whose UIDs <see cref="MailboxState"/> allocates.</summary>
-    public Uid UidNext { get; set; } = uidNext;
+    public Uid UidNext
+    {
+        get => new(Math.Max(ImportedUidNext.Value, OwnUidsFrom.Value));
+        set => ImportedUidNext = value;
+    }
+
+    /// <summary>The lowest UID that an imported message can keep. This is the UIDNEXT that clients see.</summary>
+    internal Uid ImportedUidNext { get; private set; } = uidNext;
+
+    /// <summary>The lowest UID for new mail if the folder has taken another server's UIDs, and otherwise 0.</summary>
+    internal Uid OwnUidsFrom { get; set; }
 
     public long Octets { get; set; } = octets;
 }

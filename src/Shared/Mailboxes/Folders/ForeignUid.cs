@@ -26,14 +26,19 @@ public readonly record struct ForeignUid(UidValidity? UidValidity, Uid Uid)
     public static Uid FirstOwn(Uid next, DateTimeOffset now) => next.Value >= OwnFrom
         ? next : new((uint)Math.Clamp(now.ToUnixTimeSeconds(), OwnFrom, Most));
 
+    /// <summary>
+    /// Other servers use 1 or a timestamp. So does this one, except for a mailbox's first folder. Any other value can
+    /// equal ours by chance.
+    /// </summary>
+    internal static bool IsUsual(UidValidity theirs) => theirs.Value is 1 or >= TimesFrom;
+
     /// <param name="own">The folder's UIDVALIDITY on this server.</param>
     /// <param name="next">The folder's UIDNEXT on this server. It is 1 if the folder never had a message.</param>
     /// <param name="theirs">The UIDVALIDITY on the old server, or 0 if UIDs are not to be preserved.</param>
     /// <param name="uid">The UID on the old server, or 0 if the message had none yet.</param>
     public static ForeignUid Choose(UidValidity own, Uid next, UidValidity theirs, Uid uid, DateTimeOffset now)
     {
-        // Other servers use 1 or a timestamp. So does this one, except for a mailbox's first folder.
-        var isTakenOver = next.Value == 1 && theirs.Value is 1 or >= TimesFrom;
+        var isTakenOver = next.Value == 1 && IsUsual(theirs);
         if (theirs.Value == 0 || (theirs != own && !isTakenOver))
         {
             return new(own, next);

@@ -63,6 +63,29 @@ public abstract record MailboxChange
     /// <param name="Uid">The UID at the source, or 0 if the message had none yet.</param>
     public sealed record Import(
         FolderId Folder, PutMessage Message, string Key, string? UniqueId, UidValidity UidValidity, Uid Uid)
+        : MailboxChange
+    {
+        /// <summary>The importer's note on the message, which is stored with the key.</summary>
+        internal string? Note { get; init; }
+
+        /// <summary>Set if the message was imported before and has been moved at its source since.</summary>
+        internal ImportedBefore? Before { get; init; }
+    }
+
+    /// <summary>
+    /// Gives a folder the UIDVALIDITY of another server's folder, and keeps the low UIDs free for that server's mail.
+    /// Messages that are already there get high UIDs. It conflicts if a client has selected them.
+    /// </summary>
+    /// <param name="UidNext">UIDNEXT is raised to this value.</param>
+    internal sealed record AdoptUids(FolderId Folder, UidValidity UidValidity, Uid UidNext) : MailboxChange;
+
+    /// <summary>
+    /// Changes the UIDs of messages. It conflicts if a client has opened the folder since <see cref="AdoptUids"/>.
+    /// </summary>
+    /// <param name="Uids">
+    /// The new UIDs, which must keep the order of the folder. If empty, the messages go to the end of the folder.
+    /// </param>
+    internal sealed record Renumber(FolderId Folder, ImmutableArray<MessageNumber> Numbers, ImmutableArray<Uid> Uids)
         : MailboxChange;
 
     /// <summary>Ends an import. New messages then get UIDs above any that the old server would assign.</summary>
@@ -81,6 +104,9 @@ public abstract record MailboxChange
     /// <summary>Records that a session has seen all messages below this UID as \Recent.</summary>
     public sealed record SeeRecent(FolderId Folder, Uid UidNext) : MailboxChange;
 }
+
+/// <summary>The place and the key of a message that an import moves.</summary>
+internal sealed record ImportedBefore(FolderId Folder, MessageNumber Number, string Key);
 
 public sealed record NewFolder(string Name, string? SpecialUse);
 

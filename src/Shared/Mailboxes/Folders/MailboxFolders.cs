@@ -5,7 +5,10 @@ namespace MailCluster.Shared.Mailboxes.Folders;
 /// <summary>A folder as LIST and STATUS show it.</summary>
 /// <param name="Name">The full name, with levels separated by "/" (<see cref="FolderName"/>).</param>
 /// <param name="SpecialUse">A special-use attribute such as "\Sent" (RFC 6154 §2), or null.</param>
-/// <param name="RecentFrom">The first UID that no session has seen yet (RFC 3501 §2.3.2).</param>
+/// <param name="RecentFrom">
+/// The first UID that no session has seen yet (RFC 3501 §2.3.2). It is 0 if no client has opened the folder since it
+/// took the UIDs of another server.
+/// </param>
 public sealed record FolderRow(
     FolderId Id,
     string Name,

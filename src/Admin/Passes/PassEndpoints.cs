@@ -1,0 +1,41 @@
+using MailCluster.Admin.Http;
+using MailCluster.Admin.Operations;
+using Microsoft.AspNetCore.Mvc;
+
+namespace MailCluster.Admin.Passes;
+
+/// <summary>The routes of <see cref="PassOperations"/>.</summary>
+internal static class PassEndpoints
+{
+    /// <summary>This is enough for the UIDs of a million messages.</summary>
+    private const long RequestOctetsMax = 40 * 1024 * 1024;
+
+    public static void Map(RouteGroupBuilder admin)
+    {
+        var api = admin.Tagged("Mailboxes");
+        api.MapGet("/mailboxes/{address}/pass/folders",
+                (string address, Caller caller, PassOperations passes, CancellationToken cancel) =>
+                    passes.ListFoldersAsync(caller, address, cancel).OkAsync())
+            .Describe("listPassFolders", "Lists the folders of a mailbox for an import", 404);
+        api.MapGet("/mailboxes/{address}/pass/marks",
+                (string address, string? after, Caller caller, PassOperations passes, CancellationToken cancel) =>
+                    passes.ListMarksAsync(caller, address, after, cancel).OkAsync())
+            .Describe("listPassMarks", "Lists what earlier passes of an import have uploaded", 404);
+        api.MapPost("/mailboxes/{address}/pass/changes",
+                (string address, PassChanges changes, Caller caller, PassOperations passes, CancellationToken cancel) =>
+                    passes.ChangeAsync(caller, address, changes, cancel).OkAsync())
+            .Describe("applyPassChanges", "Applies changes that were made on another server", 404, 409)
+            .WithDescription(
+                $"Each list has at most {PassOperations.ChangesMax} entries. A message whose MODSEQ differs from the "
+                + "given one is left alone. Deletions are refused once the user's move is finished.")
+            .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
+        api.MapPost("/mailboxes/{address}/pass/uids",
+                (string address, SourceUids uids, Caller caller, PassOperations passes, CancellationToken cancel) =>
+                    passes.KeepUidsAsync(caller, address, uids, cancel).OkAsync())
+            .Describe("keepSourceUids", "Gives a folder the UIDVALIDITY and the UIDs of another server", 404)
+            .WithDescription(
+                "Call it before the upload. The folder's own mail gets UIDs above those of the other server. Nothing "
+                + "is renumbered in a folder that a client has opened.")
+            .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
+    }
+}

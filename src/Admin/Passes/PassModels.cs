@@ -1,0 +1,78 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Admin.Passes;
+
+internal sealed record PassFolder(
+    int Number,
+    string Name,
+    string? SpecialUse,
+    uint UidValidity,
+    uint UidNext,
+    bool IsSubscribed,
+    [property: Description("The folder has another server's UIDVALIDITY, and no client has opened it since")]
+    bool IsUnopened,
+    long Messages,
+    long Octets);
+
+internal sealed record PassFolders(
+    IReadOnlyList<PassFolder> Folders,
+    [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished);
+
+internal sealed record MarkedMessage(
+    int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords);
+
+internal sealed record MarkView(
+    [property: Description("The idempotency key")] string Key,
+    string? Note,
+    [property: Description("The uploaded message and its copies, wherever they are now")]
+    IReadOnlyList<MarkedMessage> Messages);
+
+internal sealed record MarkPage(IReadOnlyList<MarkView> Items, string? Next);
+
+internal sealed record RenamedFolder(int Folder, string Name);
+
+internal sealed record ChangedSubscription(string Name, bool IsSubscribed);
+
+internal sealed record ChangedFlags(long Number, long ModSeq, string Flags, IReadOnlyList<string> Keywords);
+
+internal sealed record MovedMessage(
+    ChangedFlags Message, ChangedMark Mark, int Folder, uint UidValidity, uint Uid, string? UniqueId = null);
+
+internal sealed record DeletedMessage(long Number, long ModSeq, string Key);
+
+internal sealed record ChangedMark(
+    string Key,
+    [property: Description("Null deletes the key")] string? Note = null,
+    [property: Description("The key that this one replaces")] string? FormerKey = null);
+
+internal sealed record PassChanges(
+    IReadOnlyList<RenamedFolder>? Renames = null,
+    IReadOnlyList<ChangedSubscription>? Subscriptions = null,
+    IReadOnlyList<ChangedFlags>? Flags = null,
+    IReadOnlyList<MovedMessage>? Moves = null,
+    IReadOnlyList<DeletedMessage>? Deletions = null,
+    [property: Description("Only empty folders without subfolders or special use are deleted")]
+    IReadOnlyList<int>? DeletedFolders = null,
+    IReadOnlyList<ChangedMark>? Marks = null);
+
+internal sealed record PassResult([property: Description("The number of messages and folders changed")] int Changed);
+
+internal sealed record SourceUids(
+    int Folder,
+    uint UidValidity,
+    uint UidNext = 1,
+    [property: Description("Messages that have another UID at the source")] IReadOnlyList<long>? Numbers = null,
+    [property: Description("Their UIDs at the source")] IReadOnlyList<uint>? Uids = null);
+
+internal sealed record UidResult([property: Description("False if a client has opened the folder")] bool IsKept);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(PassFolders))]
+[JsonSerializable(typeof(MarkPage))]
+[JsonSerializable(typeof(PassChanges))]
+[JsonSerializable(typeof(PassResult))]
+[JsonSerializable(typeof(SourceUids))]
+[JsonSerializable(typeof(UidResult))]
+internal sealed partial class PassJson : JsonSerializerContext;

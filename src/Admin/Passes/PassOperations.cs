@@ -1,0 +1,149 @@
+using MailCluster.Actors;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Uploads;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Passes;
+
+/// <summary>
+/// Lets a later pass of an import see what earlier passes stored, and apply the changes at the source. The importer
+/// decides what to change. Like uploads, this is only for the host.
+/// </summary>
+internal sealed class PassOperations(
+    CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, AuditLog auditLog)
+{
+    public const int ChangesMax = 1000;
+
+    private const int MarksPerPage = 5000;
+
+    private static readonly Refusal Unavailable =
+        new(RefusalKind.Unavailable, "The mailbox cannot be changed now", "Try again.");
+
+    public Task<Outcome<PassFolders>> ListFoldersAsync(
+        Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<PassFolders>(async user =>
+        {
+            if (await folders.ListAsync(user.Id.Mailbox, withCounts: true, cancellationToken) is not { } all)
+            {
+                return Refusal.NotFound("mailbox", address);
+            }
+
+            var subscribed = all.Subscribed.ToHashSet(StringComparer.Ordinal);
+            return new PassFolders(
+                [.. all.Folders.Select(row => new PassFolder(
+                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, row.UidNext.Value,
+                    subscribed.Contains(row.Name), row.RecentFrom.Value == 0, row.Counts!.Messages,
+                    row.Counts.Octets))],
+                IsMoveFinished(user));
+        });
+
+    public Task<Outcome<MarkPage>> ListMarksAsync(
+        Caller caller, string address, string? after, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<MarkPage>(async user =>
+        {
+            if (after?.Any(char.IsControl) == true)
+            {
+                return PageRequest.InvalidAfter;
+            }
+
+            var rows = await marks.ListAsync(user.Id.Mailbox, after ?? "", MarksPerPage, cancellationToken);
+            MarkView[] items =
+            [
+                .. rows.GroupBy(static row => (row.Key, row.Note), static row => row.Message).Select(static mark =>
+                    new MarkView(mark.Key.Key, mark.Key.Note, [.. mark.OfType<PlacedMessage>().Select(ViewOf)])),
+            ];
+            return new MarkPage(items, items.Length == MarksPerPage ? items[^1].Key : null);
+        });
+
+    public Task<Outcome<PassResult>> ChangeAsync(
+        Caller caller, string address, PassChanges changes, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<PassResult>(async user =>
+        {
+            if (FaultOf(changes) is { } fault)
+            {
+                return Refusal.Invalid("The list of changes", fault);
+            }
+
+            var deletions = (changes.Deletions?.Count ?? 0) + (changes.DeletedFolders?.Count ?? 0);
+            if (deletions > 0 && IsMoveFinished(user))
+            {
+                return Refusal.Conflict("The move is finished", "The old server no longer decides what is deleted.");
+            }
+
+            using var audit = caller.Audit("mailbox.pass", user);
+            if (deletions > 0)
+            {
+                audit.Set("deletions", null, deletions);
+            }
+
+            await auditLog.RecordAsync(audit, cancellationToken);
+            try
+            {
+                var writer = new PassWriter(user.Id.Mailbox, store.Folders, folders, marks, cancellationToken);
+                return new PassResult(await writer.ApplyAsync(changes));
+            }
+            catch (AskFailedException)
+            {
+                return Unavailable;
+            }
+        });
+
+    public Task<Outcome<UidResult>> KeepUidsAsync(
+        Caller caller, string address, SourceUids uids, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<UidResult>(async user =>
+        {
+            if (uids.UidValidity == 0 || uids.UidNext > ForeignUid.Most || uids.Numbers?.Count != uids.Uids?.Count
+                || uids.Uids?.Any(static uid => uid is 0 or >= ForeignUid.OwnFrom) == true)
+            {
+                return Refusal.Invalid("The list of UIDs", "A value is out of range, or a message has no UID.");
+            }
+
+            using var audit = caller.Audit("mailbox.pass", user);
+            await auditLog.RecordAsync(audit, cancellationToken);
+            try
+            {
+                var writer = new PassWriter(user.Id.Mailbox, store.Folders, folders, marks, cancellationToken);
+                return new UidResult(await writer.KeepUidsAsync(uids));
+            }
+            catch (AskFailedException)
+            {
+                return Unavailable;
+            }
+        });
+
+    private static bool IsMoveFinished(AccountRecord user) => user.Move == MoveState.Finished;
+
+    private static MarkedMessage ViewOf(PlacedMessage placed) => new(
+        placed.Folder.Value, placed.Message.Number.Value, placed.Message.Uid.Value, placed.Message.ModSeq.Value,
+        UploadHeaders.Write(placed.Message.Flags), placed.Keywords);
+
+    private static string? FaultOf(PassChanges changes)
+    {
+        var moves = changes.Moves ?? [];
+        int?[] counts =
+        [
+            changes.Renames?.Count, changes.Subscriptions?.Count, changes.Flags?.Count, moves.Count,
+            changes.Deletions?.Count, changes.DeletedFolders?.Count, changes.Marks?.Count,
+        ];
+        var names = (changes.Renames ?? []).Select(static rename => rename.Name)
+            .Concat((changes.Subscriptions ?? []).Select(static subscription => subscription.Name));
+        var flags = (changes.Flags ?? []).Concat(moves.Select(static move => move.Message));
+        var keys = (changes.Marks ?? []).Concat(moves.Select(static move => move.Mark))
+            .Concat((changes.Deletions ?? []).Select(static deletion => new ChangedMark(deletion.Key)));
+        return counts.Any(static count => count > ChangesMax) ? $"Send at most {ChangesMax} changes of each kind."
+            : !names.All(FolderName.IsValid) ? "A folder name is not valid."
+            : !flags.All(static set =>
+                UploadHeaders.TryReadFlags(set.Flags, out _) && set.Keywords.All(UploadHeaders.IsKeyword))
+                ? "A flag or keyword is not valid."
+            : !keys.All(static mark => UploadHeaders.IsKey(mark.Key) && UploadHeaders.IsKey(mark.FormerKey ?? mark.Key)
+                && UploadHeaders.IsNote(mark.Note)) ? "A key or note is not valid."
+            : moves.Any(static move => move.Mark.FormerKey is null || move.Uid > ForeignUid.Most
+                || (move.UniqueId is not null && !ForeignUniqueId.IsValid(move.UniqueId)))
+                ? "A move has no former key, or its UID or unique-id is not valid."
+            : null;
+    }
+}

@@ -1,0 +1,82 @@
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Passes;
+using MailCluster.Admin.Uploads;
+using MailCluster.Frontend.Admin;
+
+namespace MailCluster.Import.Passes;
+
+/// <summary>Sends the requests of a pass other than uploads, and repeats them while the node is unavailable.</summary>
+/// <exception cref="CommandException">Thrown by any method if the node refuses or does not answer.</exception>
+internal sealed class PassClient(AdminClient client, TimeProvider time, string mailbox)
+{
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long temporary failures are retried. This is long enough for a node to restart.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly string _path = $"mailboxes/{AdminClient.Escape(mailbox)}";
+
+    public Task<PassFolders> ListFoldersAsync(CancellationToken cancellationToken) => AskAsync(
+        () => client.GetAsync($"{_path}/pass/folders", PassJson.Default.PassFolders, cancellationToken),
+        cancellationToken);
+
+    public async Task<List<MarkView>> ListMarksAsync(CancellationToken cancellationToken)
+    {
+        List<MarkView> marks = [];
+        string? after = null;
+        do
+        {
+            var query = new UrlQuery($"{_path}/pass/marks").Add("after", after);
+            var page = await AskAsync(
+                () => client.GetAsync(query, PassJson.Default.MarkPage, cancellationToken), cancellationToken);
+            marks.AddRange(page.Items);
+            after = page.Next;
+        }
+        while (after is not null);
+        return marks;
+    }
+
+    public Task PrepareAsync(IEnumerable<WantedFolder> folders, CancellationToken cancellationToken) => AskAsync(
+        () => client.PostAsync(
+            $"{_path}/folders", new WantedFolders([.. folders]) { Merges = true }, UploadJson.Default.WantedFolders,
+            UploadJson.Default.FolderViews, cancellationToken),
+        cancellationToken);
+
+    /// <summary>Sends the items in parts, and nothing if there are none.</summary>
+    /// <returns>The number of messages and folders that were changed.</returns>
+    public async Task<long> ChangeAsync<T>(
+        IEnumerable<T> items, Func<T[], PassChanges> changesOf, CancellationToken cancellationToken)
+    {
+        var changed = 0L;
+        foreach (var part in items.Chunk(PassOperations.ChangesMax))
+        {
+            changed += (await AskAsync(
+                () => client.PostAsync(
+                    $"{_path}/pass/changes", changesOf(part), PassJson.Default.PassChanges, PassJson.Default.PassResult,
+                    cancellationToken),
+                cancellationToken)).Changed;
+        }
+
+        return changed;
+    }
+
+    public async Task<bool> KeepUidsAsync(SourceUids uids, CancellationToken cancellationToken) => (await AskAsync(
+        () => client.PostAsync(
+            $"{_path}/pass/uids", uids, PassJson.Default.SourceUids, PassJson.Default.UidResult, cancellationToken),
+        cancellationToken)).IsKept;
+
+    private async Task<T> AskAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken)
+    {
+        for (var since = time.GetTimestamp(); ;)
+        {
+            try
+            {
+                return await ask();
+            }
+            catch (CommandException temporary) when (temporary.MayPass && time.GetElapsedTime(since) < Timeout)
+            {
+                await Task.Delay(Wait, time, cancellationToken);
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using MailCluster.Admin.Passes;
+
+namespace MailCluster.Import.Passes;
+
+/// <summary>Compares the listing of a source with the marks of earlier passes.</summary>
+internal sealed class PassHistory
+{
+    private readonly IReadOnlyList<ListedFolder> _folders;
+    private readonly HashSet<string> _listed;
+    private readonly Dictionary<string, Mark> _moved = [];
+
+    /// <summary>The marks that may belong to a message whose identity could not be read.</summary>
+    private readonly HashSet<string> _doubtful = [];
+
+    /// <summary>The names under which this source was imported before, such as another path to a Maildir.</summary>
+    private readonly HashSet<string> _sources;
+
+    private Dictionary<string, Mark> _marks = [];
+
+    public PassHistory(string source, IReadOnlyList<ListedFolder> folders, List<MarkView> marks)
+    {
+        (Source, _folders) = (source, folders);
+        Refresh(marks);
+        _listed = [.. folders.SelectMany(static folder => folder.Messages).Select(static message => message.Key)];
+        _sources =
+            [source, .. _listed.Select(key => _marks.GetValueOrDefault(key)?.Note?.Source).OfType<string>()];
+        var links = marks.Select(static mark => FolderNote.Parse(mark.Key, mark.Note)).OfType<FolderNote>()
+            .OrderBy(link => link.Source != source).ToLookup(link => _sources.Contains(link.Source));
+        (Links, OtherLinks) = ([.. links[true]], [.. links[false]]);
+    }
+
+    public string Source { get; }
+
+    /// <summary>The folders of this source in earlier passes.</summary>
+    public IReadOnlyList<FolderNote> Links { get; }
+
+    /// <summary>The folders of other sources that were imported into the same mailbox.</summary>
+    public IReadOnlyList<FolderNote> OtherLinks { get; }
+
+    public void Refresh(List<MarkView> marks) => _marks = marks.ToDictionary(static mark => mark.Key, Mark.Of);
+
+    /// <summary>Returns the mark of a message that is still in the same place at the source.</summary>
+    public Mark? Find(SourceMessage message) => _marks.GetValueOrDefault(message.Key)
+        ?? message.EarlierKeys.Select(_marks.GetValueOrDefault).FirstOrDefault(static mark => mark is not null);
+
+    /// <summary>Returns the mark of a message that had another place at the source.</summary>
+    public Mark? FindMoved(SourceMessage message) => _moved.GetValueOrDefault(message.Key);
+
+    public bool IsNew(SourceMessage message) => Find(message) is null && FindMoved(message) is null;
+
+    /// <summary>Counts the messages of this source that earlier passes put into each folder.</summary>
+    public Dictionary<int, int> CountByFolder() => _marks.Values.Select(static mark => mark.Note).OfType<MessageNote>()
+        .Where(note => _sources.Contains(note.Source)).CountBy(static note => note.Folder).ToDictionary();
+
+    /// <summary>Returns the messages that are gone from the source and unchanged here.</summary>
+    public List<Mark> Deleted()
+    {
+        var moved = _moved.Values.Select(static mark => mark.Key).ToHashSet();
+        return
+        [
+            .. Vanished().Where(mark => mark.Note!.Source == Source && mark.Unchanged is not null
+                && !moved.Contains(mark.Key) && !_doubtful.Contains(mark.Key)),
+        ];
+    }
+
+    /// <summary>
+    /// Pairs each unknown message with a vanished one of the same identity. A message without a pair is imported, so
+    /// both are kept if in doubt.
+    /// </summary>
+    /// <param name="isWhole">False if folders were not read. Their messages have not vanished.</param>
+    /// <exception cref="SourceFault">The source no longer answers.</exception>
+    public async Task FindMovesAsync(bool isWhole, CancellationToken cancellationToken)
+    {
+        var read = Links.Where(link => _folders.Any(folder => link.HadName(folder.Folder.Name)))
+            .Select(static link => link.Folder).ToHashSet();
+        var vanished = Vanished().Where(mark => mark.Note!.Identity is not null
+                && (isWhole || read.Contains(mark.Note.Folder)))
+            .OrderBy(static mark => mark.Here?.Uid ?? uint.MaxValue).GroupBy(static mark => mark.Note!.Hint)
+            .ToDictionary(static same => same.Key, static same => same.ToList());
+        List<(SourceMessage Message, uint UidValidity, string Identity, List<Mark> Candidates)> found = [];
+        foreach (var folder in vanished.Count == 0 ? [] : _folders)
+        {
+            SourceMessage[] unknown =
+            [
+                .. folder.Messages.Where(message =>
+                    Find(message) is null && vanished.ContainsKey(MessageNote.HintOf(folder.Source, message))),
+            ];
+            var identities = await IdentifyAsync(folder.Source, unknown, cancellationToken);
+            foreach (var message in unknown)
+            {
+                var candidates = vanished[MessageNote.HintOf(folder.Source, message)];
+                if (identities.GetValueOrDefault(message.Key) is { } identity)
+                {
+                    found.Add((message, folder.Source.UidValidity, identity, candidates));
+                }
+                else
+                {
+                    _doubtful.UnionWith(candidates.Select(static mark => mark.Key));
+                }
+            }
+        }
+
+        // Among identical copies, a message in a renamed folder is the one that has its UID.
+        var places = Links.Select(static link => (link.Folder, link.UidValidity)).ToHashSet();
+        found.ForEach(each => Pair(each.Message, each.Candidates, mark => mark.Note!.Identity == each.Identity
+            && mark.Here?.Uid == each.Message.Uid && places.Contains((mark.Note.Folder, each.UidValidity))));
+        found.ForEach(each => Pair(each.Message, each.Candidates, mark => mark.Note!.Identity == each.Identity));
+    }
+
+    private void Pair(SourceMessage message, List<Mark> candidates, Predicate<Mark> fits)
+    {
+        if (!_moved.ContainsKey(message.Key) && candidates.FindIndex(fits) is >= 0 and var index)
+        {
+            _moved[message.Key] = candidates[index];
+            candidates.RemoveAt(index);
+        }
+    }
+
+    private static async Task<Dictionary<string, string?>> IdentifyAsync(
+        IMessageSource source, SourceMessage[] messages, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return messages.Length == 0 ? [] : await source.IdentifyAsync(messages, cancellationToken);
+        }
+        catch (FolderFault)
+        {
+            // The attempt to copy the messages reports the cause.
+            return [];
+        }
+    }
+
+    private IEnumerable<Mark> Vanished() => _marks.Values.Where(
+        mark => mark.Note is { } note && _sources.Contains(note.Source) && !_listed.Contains(mark.Key));
+}

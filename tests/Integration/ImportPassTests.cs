@@ -1,0 +1,209 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using MailCluster.Testing;
+using MailKit;
+using MailKit.Net.Imap;
+using MailKit.Security;
+using MimeKit;
+using Xunit;
+
+namespace MailCluster.Integration;
+
+/// <summary>A user keeps working on a real Dovecot, and each pass makes the mailbox here the same again.</summary>
+[Trait("Group", "imports")]
+public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
+{
+    private const int Rounds = 4;
+    private const int ChangesPerRound = 25;
+
+    private static readonly string User = Node.User(1);
+
+    private readonly Workplace _workplace = new();
+    private int _names;
+
+    public void Dispose() => _workplace.Dispose();
+
+    [Theory]
+    [InlineData("maildir")]
+    [InlineData("mdbox")]
+    public void Every_pass_brings_the_seeded_changes_and_keeps_UIDs_and_POP3_ids(string format)
+    {
+        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
+            : Random.Shared.Next();
+        output.WriteLine($"MAILCLUSTER_SEED={seed}");
+        Random random = new(seed);
+        int pop3s = FreePort.OnLoopback().Port;
+        using Dovecot dovecot = new(_workplace, hasImap: true, settings: $$"""
+            mail_location = {{format}}:{{_workplace.File("mail")}}/%u
+            mail_fsync = never
+            service pop3-login {
+              inet_listener pop3s {
+                port = {{pop3s}}
+              }
+            }
+            """);
+        NodeSettings settings = new(_workplace);
+        settings.Root["Imap"] = JsonNode.Parse("""
+            { "Bindings": [ { "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" } ] }
+            """);
+        using Node node = Node.Start(settings);
+        string[] source = format == "maildir" ? ["maildir", dovecot.Maildir(User), "--uidl-from", "dovecot"]
+            :
+            [
+                "imap", "--from", dovecot.Imap.ToString(), "--pop3-from", $"127.0.0.1:{pop3s}", "--insecure",
+                "--password-file", _workplace.Write("password", Dovecot.Password),
+            ];
+        using ImapClient old = Connect(dovecot.Imap, Dovecot.Password);
+        Create(old, "Empty").Subscribe(TestContext.Current.CancellationToken);
+        HashSet<string> copied = [];
+        for (int round = 1; round <= Rounds; round++)
+        {
+            Change(old, random);
+            Dictionary<string, ImapFolderContent> there = ImapMailbox.Read(dovecot.Imap, User, Dovecot.Password);
+            string[] subjects = [.. there.Values.SelectMany(folder => folder.Messages, (_, each) => each.Subject)];
+
+            JsonNode report = Pass(node, source);
+
+            AssertSame(dovecot, there, node);
+            Assert.Equal(subjects.Count(subject => !copied.Contains(subject)), report["imported"]!.GetValue<int>());
+            copied.UnionWith(subjects);
+        }
+
+        JsonNode idle = Pass(node, source);
+        Assert.All(
+            (string[])["imported", "moved", "flagged", "deleted", "subscriptions", "withNewUid", "changedOnBothSides"],
+            name => Assert.Equal((name, 0), (name, idle[name]!.GetValue<int>())));
+    }
+
+    private static ImapClient Connect(IPEndPoint imap, string password)
+    {
+        ImapClient client = new()
+        {
+            ServerCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
+            CheckCertificateRevocation = false,
+        };
+        client.Connect(imap.Address.ToString(), imap.Port, SecureSocketOptions.SslOnConnect);
+        client.Authenticate(User, password);
+        return client;
+    }
+
+    private static IMailFolder Create(ImapClient client, string name) =>
+        client.GetFolder(client.PersonalNamespaces[0]).Create(name, isMessageFolder: true)!;
+
+    private static JsonNode Pass(Node node, string[] source)
+    {
+        ToolResult result = Tool.Try(
+            Programs.MailCluster, null,
+            ["import", .. source, "--mirror", "--yes", "--json", "--mailbox", User, "--config", node.Configuration,
+                "--url", node.Http.ToString()]);
+        Assert.True(result.ExitCode == 0, result.Output);
+        return JsonNode.Parse(result.Output)!;
+    }
+
+    private static void AssertSame(Dovecot dovecot, Dictionary<string, ImapFolderContent> there, Node node)
+    {
+        Dictionary<string, ImapFolderContent> here = ImapMailbox.Read(node.Endpoint("imaps"), User, Node.Password(1));
+        Assert.Equal(
+            there.Keys.Concat(["Archive", "Drafts", "Junk", "Sent", "Trash"]).Order(StringComparer.Ordinal),
+            here.Keys.Order(StringComparer.Ordinal));
+        foreach ((string name, ImapFolderContent folder) in there)
+        {
+            Assert.Equal(Describe(folder), Describe(here[name]));
+        }
+
+        Assert.Equal(
+            Maildrop.Read(dovecot.Pop3, User, Dovecot.Password).Select(message => (message.Uidl, message.Text)),
+            node.Mailbox(1).Select(message => (message.Uidl, message.Text)));
+
+        static string Describe(ImapFolderContent folder) =>
+            JsonSerializer.Serialize(folder with { IsSubscribed = folder.IsSubscribed || folder.Name == "INBOX" });
+    }
+
+    private static List<IMailFolder> FoldersOf(ImapClient client) =>
+    [
+        .. client.GetFolders(client.PersonalNamespaces[0]).Where(folder => folder.Name is not ("INBOX" or "Empty"))
+            .OrderBy(folder => folder.FullName, StringComparer.Ordinal).Prepend(client.Inbox!),
+    ];
+
+    private static void ChangeMessage(IMailFolder folder, IMailFolder other, Random random)
+    {
+        folder.Open(FolderAccess.ReadWrite);
+        if (folder.Search(MailKit.Search.SearchQuery.All) is { Count: > 0 } uids)
+        {
+            UniqueId uid = uids[random.Next(uids.Count)];
+            switch (random.Next(5))
+            {
+                case 0 or 1:
+                    HashSet<string> keywords = [.. ((string[])["Paid", "$Label1"]).Where(_ => random.Next(3) == 0)];
+                    folder.SetFlags(uid, (MessageFlags)random.Next(8), keywords, silent: true);
+                    break;
+                case 2 or 3:
+                    folder.MoveTo(uid, other);
+                    break;
+                default:
+                    folder.AddFlags(uid, MessageFlags.Deleted, silent: true);
+                    folder.Expunge([uid]);
+                    break;
+            }
+        }
+
+        folder.Close();
+    }
+
+    private void Change(ImapClient client, Random random)
+    {
+        if (FoldersOf(client) is [_, _, _, ..] before && random.Next(2) == 0)
+        {
+            before[random.Next(1, before.Count)].Delete();
+        }
+
+        Append(client.Inbox!);
+        for (int change = 0; change < ChangesPerRound; change++)
+        {
+            List<IMailFolder> folders = FoldersOf(client);
+            IMailFolder folder = folders[random.Next(folders.Count)];
+            switch (random.Next(12))
+            {
+                case 0:
+                    Create(client, NewName());
+                    break;
+                case 1 when folder != client.Inbox:
+                    string former = folder.Name;
+                    folder.Rename(folder.ParentFolder!, NewName());
+                    if (random.Next(2) == 0)
+                    {
+                        Create(client, former);
+                    }
+
+                    break;
+                case 2 when random.Next(2) == 0:
+                    folder.Subscribe();
+                    break;
+                case 2:
+                    folder.Unsubscribe();
+                    break;
+                case < 6:
+                    Append(folder);
+                    break;
+                default:
+                    ChangeMessage(folder, folders[random.Next(folders.Count)], random);
+                    break;
+            }
+        }
+    }
+
+    private string NewName() => string.Create(CultureInfo.InvariantCulture, $"B\u00fcro {++_names}");
+
+    /// <summary>Messages have no Message-ID, and many have the same size and date.</summary>
+    private void Append(IMailFolder folder)
+    {
+        using MemoryStream text = new(Encoding.ASCII.GetBytes(
+            string.Create(CultureInfo.InvariantCulture, $"Subject: {++_names:D3}\r\n\r\nbody\r\n")));
+        using MimeMessage message = MimeMessage.Load(text);
+        folder.Append(message, MessageFlags.None, DateTimeOffset.FromUnixTimeSeconds(1_719_400_000));
+    }
+}
