@@ -32,7 +32,7 @@ needs() {
       echo "${dovecot[@]}" fail2ban-regex:fail2ban ;;
     certificates) echo "${basics[@]}" pebble:pebble thunderbird:thunderbird ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
-    imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail ;;
+    imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail postfix:postfix ;;
     cluster) echo "${basics[@]}" faketime:faketime ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)

@@ -120,6 +120,9 @@ internal sealed class MaildirSource : IMessageSource
 
     public void Warn(IEnumerable<string> warnings) => _warnings.AddRange(warnings);
 
+    /// <summary>Leaves out the messages that Dovecot has yet to give a UID, and returns their number.</summary>
+    public int LeaveOutUnnumbered() => _format is null ? 0 : _entries.RemoveAll(static entry => entry.Dovecot is null);
+
     /// <summary>The content decides, because a move can change the name of the file.</summary>
     public string? IdentityOf(SourceMessage message)
     {

@@ -16,6 +16,46 @@ public sealed class ImapImportTests : IDisposable
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
+    public void A_domain_is_moved_with_one_command_that_compares_folders_and_resumes_after_a_failure()
+    {
+        using Dovecot dovecot = new(_workplace, hasImap: true);
+        (string ann, string bob) = (Node.User(1), Node.User(2));
+        Fill(dovecot, ann);
+        dovecot.Save(bob, "Subject: one\r\n\r\nbody\r\n");
+        using Node node = Start();
+        string list = _workplace.Write("list.csv", $"user,password\n{bob},wrong\n");
+        string password = _workplace.Write("master", Dovecot.Password);
+        node.Admin("move", "start", ann, bob);
+        Assert.Contains("Run \"move hold\"", Run(1, "--finish"), StringComparison.Ordinal);
+        Assert.Contains("need %u or %n", Run(64, "--login", "admin"), StringComparison.Ordinal);
+        node.Admin("move", "hold", ann, bob);
+        node.Deliver(2, "Subject: waits\r\n\r\nbody\r\n");
+
+        string first = Run(1, "--finish", "--list", list);
+        Assert.Contains($"1 of 2 mailboxes are incomplete, such as {bob}", first, StringComparison.Ordinal);
+        AssertSame(dovecot, node, ann);
+        string second = Run(0, "--finish", "--mirror");
+
+        Assert.Contains($"{bob}\tINBOX\t1\t1\t22\t22\tequal", second, StringComparison.Ordinal);
+        Assert.DoesNotContain(ann, second, StringComparison.Ordinal);
+        Until.True(() => node.Mailbox(2).Count == 2, "the held message is delivered");
+        dovecot.Save(bob, "Subject: late\r\n\r\nbody\r\n");
+        Assert.Contains($"{bob}\tINBOX\t2\t3\t", Run(0, "--late", "--mirror"), StringComparison.Ordinal);
+
+        string Run(int exitCode, params string[] more)
+        {
+            ToolResult result = Tool.Try(
+                Programs.MailCluster, null,
+                [
+                    "move", "run", ann, bob, "--imap", dovecot.Imap.ToString(), "--insecure", "--password-file",
+                    password, "--config", node.Configuration, "--url", node.Http.ToString(), .. more,
+                ]);
+            Assert.True(result.ExitCode == exitCode, result.Output);
+            return result.Output;
+        }
+    }
+
+    [Fact]
     public void An_account_is_copied_unchanged_and_a_final_pass_adds_late_mail()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);

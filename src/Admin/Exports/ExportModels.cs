@@ -8,7 +8,9 @@ namespace MailCluster.Admin.Exports;
 internal readonly record struct ExportRequest(
     [property: Description("maildir or mbox. Default: maildir")] string? Format,
     [property: Description("Includes the password hashes in users.csv. Only for administrators of the host")]
-    bool? Passwords);
+    bool? Passwords,
+    [property: Description("Leaves the Maildir files empty whose number, after \".M\" in the name, is at most this")]
+    long? KnownUpTo = null);
 
 internal sealed record SecretExportRequest(
     [property: Description("Encrypts the secrets. At least 12 characters")] string Passphrase,

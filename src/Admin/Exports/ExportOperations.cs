@@ -45,7 +45,7 @@ internal sealed class ExportOperations(
         var plan = new ExportPlan(
             tenant, [new(user.Domain, user.Tenant, user.DomainName)], user, FormatOf(request),
             request.Passwords == true, await store.Quotas.UsedOctetsAsync(user.Id.Mailbox, cancellationToken),
-            passphrase);
+            passphrase) { KnownUpTo = request.KnownUpTo ?? 0 };
         using var audit = caller.Audit("mailbox.export", user);
         return await StartAsync(caller, plan, audit, cancellationToken);
     }
@@ -53,7 +53,9 @@ internal sealed class ExportOperations(
     public Task<Outcome<MailExport>> OfTenantAsync(
         Caller caller, string name, ExportRequest request, string? passphrase, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken)
-        .Validate(() => Check(caller, request, passphrase)).RunAsync<MailExport>(async tenant =>
+        .Validate(() => request.KnownUpTo is null ? Check(caller, request, passphrase)
+            : Refusal.Invalid("\"knownUpTo\"", "Use it for one mailbox, because each numbers its own messages."))
+        .RunAsync<MailExport>(async tenant =>
         {
             var plan = new ExportPlan(
                 new(tenant.Id, tenant.Name), await exports.ListDomainsAsync(tenant.Id, cancellationToken), null,

@@ -21,7 +21,11 @@ namespace MailCluster.Admin.Exports;
 /// <param name="Octets">The stored size of the messages when the export was requested.</param>
 internal sealed record ExportPlan(
     TenantRecord Tenant, IReadOnlyList<DomainRecord> Domains, AccountRecord? User, string Format, bool HasPasswords,
-    long Octets, string? Passphrase);
+    long Octets, string? Passphrase)
+{
+    /// <summary>The client has the messages up to this number, so their Maildir files are left empty.</summary>
+    public long KnownUpTo { get; init; }
+}
 
 /// <summary>
 /// One export that is ready to be sent as a tar archive. It holds the list of one folder in memory, as an IMAP session
@@ -59,7 +63,8 @@ internal sealed class MailExport(
         var key = plan.Passphrase is null ? null : ExportKey.Create(plan.Passphrase);
         var settings = new SettingsExport(settingsStore, archive, key);
         await WriteSettingsAsync(settings, cancellationToken);
-        var (maildir, mbox, mailboxes) = (new MaildirExport(archive, bodies), new MboxExport(archive, bodies), 0L);
+        var (maildir, mbox, mailboxes) =
+            (new MaildirExport(archive, bodies, plan.KnownUpTo), new MboxExport(archive, bodies), 0L);
         await archive.AddDirectoryAsync(ExportNames.Mail);
         foreach (var domain in plan.Domains)
         {

@@ -9,7 +9,7 @@ namespace MailCluster.Admin.Exports;
 /// Writes folders as Maildir++, with Dovecot's files for UIDs, keywords and subscriptions. Messages keep every byte,
 /// and the time of a file is the time at which its message arrived.
 /// </summary>
-internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies)
+internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies, long knownUpTo)
 {
     /// <summary>Dovecot names a folder's keywords by the letters a to z.</summary>
     private const int LettersMax = 26;
@@ -43,7 +43,11 @@ internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies
         _noticeOctets.Clear();
         foreach (var message in view.Messages())
         {
-            if (await bodies.OpenAsync(message) is { } pieces)
+            if (message.Number.Value <= knownUpTo)
+            {
+                await archive.AddLinesAsync($"{path}/cur/{NameOf(message)}:2,{LettersOf(message, lettered)}", []);
+            }
+            else if (await bodies.OpenAsync(message) is { } pieces)
             {
                 if (bodies.NoticeOctets is { } octets)
                 {

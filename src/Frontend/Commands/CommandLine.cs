@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Moves;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
@@ -82,6 +83,8 @@ internal static class CommandLine
         var version = new Command("version", "Shows the version");
         version.SetExamples("version");
         version.SetAction(_ => terminal.Line(ProgramVersion.Text));
+        var admin = new AdminCommands(terminal);
+        admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;
@@ -91,7 +94,7 @@ internal static class CommandLine
             InitCommand.Make(terminal, TimeProvider.System),
             ServeCommand.Make(terminal),
             DoctorCommand.Make(terminal, TimeProvider.System),
-            new AdminCommands(terminal),
+            admin,
             ImportCommand.Make(terminal),
             SendmailCommand.Make(),
             BackupCommand.MakeBackup(terminal),

@@ -2,6 +2,7 @@ using System.Text.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Exports;
+using MailCluster.Admin.Moves;
 using MailCluster.Admin.Sieve;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.UserImports;
@@ -18,6 +19,9 @@ internal sealed class ExportImport(
     AdminClient client, Terminal terminal, string root, string? tenant, bool isTrusted, bool isDryRun,
     CancellationToken cancellationToken)
 {
+    /// <summary>Marks the users as moving, and leaves their mail, scripts and items to "move run".</summary>
+    public bool StartsMove { get; init; }
+
     /// <exception cref="SourceFault">The export cannot be read.</exception>
     public async Task RunAsync(string? passphrase, int iterations)
     {
@@ -33,6 +37,15 @@ internal sealed class ExportImport(
         {
             await client.SendAsync(
                 HttpMethod.Post, "tenants", new(owner!), TenantJson.Default.NewTenant, cancellationToken);
+        }
+
+        if (StartsMove && !isDryRun)
+        {
+            var moving = await MoveCommand.SetAsync(client, MoveNames.Moving, users, false, cancellationToken);
+            foreach (var user in moving.Skipped)
+            {
+                Warn($"{user.Address} is not moving: {user.Reason}");
+            }
         }
 
         // Whoever edited the export could have put any tenant's name into it.
@@ -54,7 +67,7 @@ internal sealed class ExportImport(
                 + "tenant's, repeat the import with --tenant.");
         }
 
-        var skipped = await ImportMailAsync(users, summary.Format == ExportSummary.Mbox);
+        var skipped = await ImportMailAsync(StartsMove ? [] : users, summary.Format == ExportSummary.Mbox);
         if (isDryRun)
         {
             terminal.Line("This was a dry run. Nothing was changed.");
@@ -126,7 +139,7 @@ internal sealed class ExportImport(
     /// <summary>The tenant's script is not activated for another tenant, because it would affect others.</summary>
     private async Task ImportScriptsAsync(List<string> users, string? owner, bool isSameTenant)
     {
-        foreach (var address in users)
+        foreach (var address in StartsMove ? [] : users)
         {
             var (name, domain) = Split(address);
             var directory = Path.Combine(root, ScriptExport.OfUser(ExportNames.OfMailbox(name, domain)));
@@ -171,7 +184,7 @@ internal sealed class ExportImport(
             if (!isDryRun)
             {
                 skipped += await ImportCollectionCommand.ImportExportedAsync(
-                    client, terminal, path, address, cancellationToken);
+                    client, terminal, path, address, withItems: !StartsMove, cancellationToken);
             }
             else if (Directory.Exists(path))
             {

@@ -76,7 +76,8 @@ internal sealed class ImportCollectionCommand(AdminClient client, string address
 
     /// <summary>Imports the collections that "export" has written for a user. Returns the skipped items.</summary>
     public static async Task<int> ImportExportedAsync(
-        AdminClient client, Terminal terminal, string directory, string address, CancellationToken cancellationToken)
+        AdminClient client, Terminal terminal, string directory, string address, bool withItems,
+        CancellationToken cancellationToken)
     {
         var (list, skipped) = (Path.Combine(directory, ExportNames.CollectionList), 0);
         foreach (var entry in File.Exists(list) ? ReadList(list) : [])
@@ -102,6 +103,11 @@ internal sealed class ImportCollectionCommand(AdminClient client, string address
             if (entry is { TakesInvitations: true, Collection.Name: { } name })
             {
                 await client.PutAsync($"{path}/{segment}/{AdminClient.Escape(name)}/invitations", cancellationToken);
+            }
+
+            if (!withItems)
+            {
+                continue;
             }
 
             var import = new ImportCollectionCommand(client, address, CollectionKinds.Parse(segment)!.Value);

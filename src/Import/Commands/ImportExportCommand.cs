@@ -20,11 +20,15 @@ internal static class ImportExportCommand
             Description = "Also imports limits, pools, relay hosts, the directory and administrators (host only)",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be imported; changes nothing" };
+        var moving = new Option<bool>("--moving")
+        {
+            Description = "Marks the users as moving, and leaves the content of their mailboxes to 'move run'",
+        };
         var secrets = new PassphraseOptions();
         var command = new Command(
             "export", "Imports the users, mail and settings that 'mailcluster export' wrote; keeps what exists")
         {
-            path, tenant, trust, dryRun,
+            path, tenant, trust, dryRun, moving,
         };
         secrets.AddTo(command);
         target.AddTo(command);
@@ -42,7 +46,7 @@ internal static class ImportExportCommand
             {
                 var import = new ExportImport(
                     client, terminal, root, arguments.GetValue(tenant), arguments.GetValue(trust),
-                    arguments.GetValue(dryRun), cancellationToken);
+                    arguments.GetValue(dryRun), cancellationToken) { StartsMove = arguments.GetValue(moving) };
                 await import.RunAsync(
                     secrets.Read(arguments, terminal, isNew: false), target.ScramIterations(arguments));
             }

@@ -5,8 +5,8 @@ using System.Text;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// A real Postfix with its own configuration and queue. It delivers all mail for one domain into one Maildir and never
-/// sends mail.
+/// A real Postfix with its own configuration and queue. It delivers all mail for one domain into one Maildir, and sends
+/// mail only where a test's transport table says.
 /// </summary>
 internal sealed class PostfixHost : IDisposable
 {
@@ -16,7 +16,8 @@ internal sealed class PostfixHost : IDisposable
     private readonly Process _master;
 
     /// <param name="mailboxes">The lookup table of recipients. By default, every address exists.</param>
-    public PostfixHost(IPEndPoint at, string domain, string mailboxes = "static:box/")
+    /// <param name="settings">Lines for main.cf, which replace the defaults.</param>
+    public PostfixHost(IPEndPoint at, string domain, string mailboxes = "static:box/", params string[] settings)
     {
         Tool.RequireRoot();
         Tool.Require("postfix");
@@ -51,6 +52,7 @@ internal sealed class PostfixHost : IDisposable
             virtual_mailbox_maps = {mailboxes}
             virtual_uid_maps = static:{IdOf("-u")}
             virtual_gid_maps = static:{IdOf("-g")}
+            smtp_dns_support_level = disabled
             """ + "\n");
         File.WriteAllText(Path.Combine(_configuration, "master.cf"), $"""
             {at} inet n - n - - smtpd
@@ -66,7 +68,10 @@ internal sealed class PostfixHost : IDisposable
             retry unix - - n - - error
             virtual unix - n n - - virtual
             anvil unix - - n - 1 anvil
+            smtp unix - - n - - smtp
+            scache unix - - n - 1 scache
             """ + "\n");
+        Array.ForEach(settings, setting => Tool.Run("postconf", "-c", _configuration, "-e", setting));
         _master = Process.Start(new ProcessStartInfo("postfix", ["-c", _configuration, "start-fg"])
         {
             RedirectStandardError = true,
@@ -77,6 +82,11 @@ internal sealed class PostfixHost : IDisposable
     }
 
     public string Log => File.Exists(_log) ? File.ReadAllText(_log) : "";
+
+    public bool IsQueueEmpty => ((string[])["incoming", "active", "deferred"]).All(
+        name => Directory.GetFiles(_workplace.File($"queue/{name}"), "*", SearchOption.AllDirectories).Length == 0);
+
+    public void Reload() => Tool.Run("postfix", "-c", _configuration, "reload");
 
     /// <summary>Returns the messages with LF line endings, including the fields that Postfix prepends.</summary>
     public List<string> Messages()

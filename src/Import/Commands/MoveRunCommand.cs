@@ -1,0 +1,224 @@
+using System.CommandLine;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Moves;
+using MailCluster.Import.Imap;
+using MailCluster.Import.Moves;
+using MailCluster.Import.Users;
+using static System.FormattableString;
+
+namespace MailCluster.Import.Commands;
+
+/// <summary>The command "move run", which imports the mail of many users and compares the result.</summary>
+internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
+{
+    private const string PasswordVariable = "MAILCLUSTER_IMPORT_PASSWORD";
+    private const int ParallelMax = 32;
+
+    private readonly Option<string?> _maildir = new("--maildir")
+    {
+        Description = "The path of the Maildirs, with %u for the address, %n for its name and %d for its domain",
+    };
+
+    private readonly Option<string> _uidlFormat = new("--uidl-format")
+    {
+        Description = "The value of pop3_uidl_format on the old Dovecot server, for --maildir",
+        DefaultValueFactory = _ => UniqueIdFormat.Default,
+    };
+
+    private readonly Option<string?> _imap = new("--imap") { Description = "HOST or HOST:PORT of the old IMAP server" };
+
+    private readonly Option<string> _login = new("--login")
+    {
+        Description = "The login name for --imap, with %u, %n and %d", DefaultValueFactory = _ => "%u",
+    };
+
+    private readonly Option<string?> _list = new("--list")
+    {
+        Description = "A CSV file with the columns user, mailbox and password, for users with logins of their own",
+    };
+
+    private readonly Option<string?> _passwordFile = new("--password-file")
+    {
+        Description = $"A file whose first line is the password for --imap. Default: {PasswordVariable}",
+    };
+
+    private readonly Option<string?> _pop3From = new("--pop3-from")
+    {
+        Description = "HOST or HOST:PORT of the old POP3 server, to keep the POP3 unique-ids with --imap",
+    };
+
+    private readonly Option<string?> _sieveFrom = new("--sieve-from")
+    {
+        Description = "HOST or HOST:PORT of the old ManageSieve server, to import scripts with --imap and --finish",
+    };
+
+    private readonly Option<bool> _insecure = new("--insecure")
+    {
+        Description = "Skips certificate verification for --imap, so a man in the middle could read passwords and mail",
+    };
+
+    private readonly Option<string?> _cluster = new("--cluster") { Description = "The URL of the old MailCluster" };
+
+    private readonly Option<string?> _token = new("--cluster-token-file")
+    {
+        Description = "The file with the old cluster's admin token",
+    };
+
+    private readonly Option<string?> _export = new("--export")
+    {
+        Description = "The directory with the tenant's export from the old cluster. Each pass updates it",
+    };
+
+    private readonly Option<int> _parallel = new("--parallel")
+    {
+        Description = "The number of mailboxes that move at the same time", DefaultValueFactory = _ => 4,
+    };
+
+    private readonly Option<bool> _mirror = new("--mirror")
+    {
+        Description = "Also deletes what was deleted at the source. With --cluster, the last pass always does",
+    };
+
+    private readonly Option<bool> _yes = new("--yes") { Description = "Lets --mirror delete large parts of mailboxes" };
+
+    private readonly Option<bool> _finish = new("--finish")
+    {
+        Description = "Runs the last pass, and finishes the move of each mailbox that is complete",
+    };
+
+    private readonly Option<bool> _late = new("--late")
+    {
+        Description = "Includes finished users, to fetch mail that has reached the old server late. Deletes nothing",
+    };
+
+    public static Command Make(Terminal terminal, AdminTarget target) => new MoveRunCommand(terminal, target).Create();
+
+    private Command Create()
+    {
+        var command = new Command("run", "Imports the mail of many users, and compares each folder with its source")
+        {
+            _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure, _cluster,
+            _token, _export, _parallel, _mirror, _yes, _finish, _late,
+        };
+        var (selection, json) = (new MoveSelection(command), JsonOption.ForArray(terminal));
+        command.Add(json);
+        command.SetExamples(
+            "move run --tenant 'Example Ltd' --maildir /var/vmail/%d/%n/Maildir",
+            "move run example.test --imap old.example.test --login '%u*admin' --password-file master --mirror");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            Check(arguments);
+            using var other = ConnectToCluster(arguments);
+            var source = SourceOf(client, other, arguments);
+            MovedMailbox[] mailboxes =
+            [
+                .. (await selection.FindAsync(client, arguments, cancellationToken))
+                    .Where(user => user.Move != MoveNames.Finished || arguments.GetValue(_late))
+                    .Select(static user => new MovedMailbox(user.Address) { State = user.Move ?? MoveNames.None }),
+            ];
+            await RunAsync(client, source, mailboxes, arguments, arguments.GetValue(json), cancellationToken);
+        });
+    }
+
+    private static T Read<T>(string path, Func<string, T> parse)
+    {
+        try
+        {
+            return parse(TextFile.Read(path));
+        }
+        catch (SourceFault fault)
+        {
+            throw new CommandException(ExitCode.NoInput, $"{path}: {fault.Message}");
+        }
+    }
+
+    private async Task RunAsync(
+        AdminClient client, IMoveSource source, MovedMailbox[] mailboxes, ParseResult arguments, bool isJson,
+        CancellationToken cancellationToken)
+    {
+        var plan = new MovePlan(arguments.GetValue(_finish), arguments.GetValue(_mirror), arguments.GetValue(_yes));
+        var screen = new MoveScreen(terminal, mailboxes, isJson, TimeProvider.System);
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = arguments.GetValue(_parallel), CancellationToken = cancellationToken,
+        };
+        await Parallel.ForEachAsync(mailboxes, options, async (mailbox, cancel) =>
+        {
+            await new MailboxMove(client, source, plan, mailbox, () => screen.Progress(mailbox), TimeProvider.System)
+                .RunAsync(cancel);
+            screen.Done(mailbox);
+        });
+        screen.Report();
+        if (Array.FindAll(mailboxes, static each => each.Problem is not null) is [_, ..] failed)
+        {
+            throw new CommandException(
+                ExitCode.Refused,
+                Invariant($"{failed.Length} of {mailboxes.Length} mailboxes are incomplete, such as ")
+                + $"{string.Join(", ", failed.Take(10).Select(static each => each.Mailbox))}. "
+                + "Correct the cause and repeat the command; it resumes where it stopped.");
+        }
+    }
+
+    private void Check(ParseResult arguments)
+    {
+        var problem = new[] { _maildir, _imap, _cluster }.Count(option => arguments.GetValue(option) is not null) != 1
+                ? "Give one of: --maildir, --imap, --cluster."
+            : arguments.GetValue(_parallel) is < 1 or > ParallelMax ? $"--parallel: use 1 to {ParallelMax}."
+            : !AddressPattern.IsValid(arguments.GetValue(_maildir) ?? arguments.GetRequiredValue(_login))
+                ? "--maildir and --login need %u or %n. They may also contain %d and %%, but no other variable."
+            : new[] { _cluster, _token, _export }.Count(option => arguments.GetValue(option) is not null) is 1 or 2
+                ? "--cluster, --cluster-token-file and --export are used together."
+            : null;
+        if (problem is not null)
+        {
+            throw new CommandException(ExitCode.Usage, problem);
+        }
+    }
+
+    private AdminClient? ConnectToCluster(ParseResult arguments) => arguments.GetValue(_cluster) is not { } url ? null
+        : Uri.TryCreate(url, UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
+            ? new(address, Read(arguments.GetValue(_token)!, static text => text.Trim()) is var token
+                && token.Length > 0 && !token.AsSpan().ContainsAnyExceptInRange(' ', '~') ? token
+                : throw new CommandException(ExitCode.NotAllowed, "--cluster-token-file does not hold an admin token."))
+            : throw new CommandException(ExitCode.Usage, $"--cluster: {url} is not an http or https address.");
+
+    private IMoveSource SourceOf(AdminClient client, AdminClient? other, ParseResult arguments)
+    {
+        if (other is not null)
+        {
+            var export = Path.GetFullPath(arguments.GetValue(_export)!);
+            var log = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Synchronized(terminal.Error), false);
+            return File.Exists(Path.Combine(export, ExportNames.Summary))
+                ? new ClusterMoveSource(client, other, export, log, TimeProvider.System)
+                : throw new CommandException(ExitCode.NoInput, $"{export} is not a whole export.");
+        }
+
+        return arguments.GetValue(_maildir) is not { } pattern ? ImapOf(client, arguments) : new MaildirMoveSource(
+            client, pattern, UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
+                ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}."));
+    }
+
+    private ImapMoveSource ImapOf(AdminClient client, ParseResult arguments)
+    {
+        var server = ServerOf(_imap, 993)!;
+        var listed = (arguments.GetValue(_list) is { } list ? Read(list, ImapAccountList.Read) : [])
+            .ToLookup(static user => user.Mailbox, StringComparer.OrdinalIgnoreCase);
+        var shared = arguments.GetValue(_passwordFile) is { } file
+            ? Read(file, static text => text.Split('\n')[0].TrimEnd('\r')) : EnvironmentText.Password(PasswordVariable);
+        return new(client, server, LoginOf, (user, password) => new(server, user, password, TimeProvider.System))
+        {
+            Pop3 = ServerOf(_pop3From, Pop3UniqueIds.Port),
+            Sieve = ServerOf(_sieveFrom, ManageSieveSource.Port),
+        };
+
+        ImapServer? ServerOf(Option<string?> option, int port) => arguments.GetValue(option) is not { } text ? null
+            : ImapServer.Parse(text, !arguments.GetValue(_insecure), port)
+                ?? throw new CommandException(ExitCode.Usage, $"{option.Name}: {text} is neither HOST nor HOST:PORT.");
+
+        (string, string) LoginOf(string address) => (
+            listed[address].FirstOrDefault()?.User ?? AddressPattern.Fill(arguments.GetRequiredValue(_login), address),
+            listed[address].FirstOrDefault()?.Password ?? shared ?? throw new SourceFault(
+                $"No password was given: use --list or --password-file, or set {PasswordVariable}."));
+    }
+}

@@ -1,0 +1,38 @@
+namespace MailCluster.Import.Moves;
+
+/// <summary>The server that "move run" takes mailboxes from. Several mailboxes use it at the same time.</summary>
+internal interface IMoveSource
+{
+    /// <summary>True if <see cref="CloseAsync"/> works. Otherwise the operator closes the old mailboxes.</summary>
+    bool CanClose => false;
+
+    /// <summary>Names the mailbox as "import" does, because later passes find their marks by it.</summary>
+    /// <exception cref="SourceFault">The address cannot have a mailbox there.</exception>
+    string NameOf(string address);
+
+    /// <summary>Lists a mailbox for one pass.</summary>
+    /// <param name="isInUse">True if the user still works on the old server, so that another pass must follow.</param>
+    /// <exception cref="SourceFault">The mailbox cannot be read.</exception>
+    Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken);
+
+    /// <summary>Stops all changes of the old mailbox, and sends its mail here.</summary>
+    Task CloseAsync(string address, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Undoes <see cref="CloseAsync"/>.</summary>
+    Task ReopenAsync(string address, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Imports what later passes could not correct, such as Sieve scripts. It ends the last pass.</summary>
+    Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken) => Task.CompletedTask;
+}
+
+/// <param name="Connection">Is disposed of when the folders are no longer needed.</param>
+internal sealed record SourceMailbox(IReadOnlyList<SourceFolder> Folders, IDisposable? Connection = null) : IDisposable
+{
+    /// <summary>The size of each folder by name, if the source can tell without reading the messages.</summary>
+    public IReadOnlyDictionary<string, long>? Octets { get; init; }
+
+    /// <summary>True if messages were left for a later pass, so that they must not count as deleted.</summary>
+    public bool IsPartial { get; init; }
+
+    public void Dispose() => Connection?.Dispose();
+}

@@ -1,0 +1,53 @@
+using MailCluster.Admin.Commands;
+using MailCluster.Import.Imap;
+
+namespace MailCluster.Import.Moves;
+
+/// <summary>A running IMAP server.</summary>
+/// <param name="loginOf">Returns the login and the password for the mailbox with this address.</param>
+internal sealed class ImapMoveSource(
+    AdminClient client, ImapServer server, Func<string, (string User, string Password)> loginOf,
+    Func<string, string, ImapAccount> connect) : IMoveSource
+{
+    /// <summary>If null, messages get new POP3 unique-ids.</summary>
+    public ImapServer? Pop3 { get; init; }
+
+    /// <summary>If null, no scripts are imported.</summary>
+    public ImapServer? Sieve { get; init; }
+
+    public string NameOf(string address) => $"{loginOf(address).User} at {server}";
+
+    public async Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken)
+    {
+        var (user, password) = loginOf(report.Mailbox);
+        var account = connect(user, password);
+        try
+        {
+            List<string> leftOut = [];
+            var folders = await account.ListAsync(leftOut.Add, cancellationToken);
+            report.OtherFolders = [.. leftOut.Distinct()];
+            if (Pop3 is not null && folders is [{ IsInbox: true, Messages: ImapFolderSource inbox }, ..])
+            {
+                inbox.UniqueIds = new Pop3UniqueIds(Pop3, user, password);
+            }
+
+            return new(folders, account);
+        }
+        catch
+        {
+            account.Dispose();
+            throw;
+        }
+    }
+
+    public async Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken)
+    {
+        if (Sieve is not null)
+        {
+            var (user, password) = loginOf(report.Mailbox);
+            var scripts = await ManageSieveSource.ReadAsync(Sieve, user, password, cancellationToken);
+            report.Scripts.AddRange(
+                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, isDryRun: false, cancellationToken));
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using MailCluster.Admin.Commands;
+
+namespace MailCluster.Import.Moves;
+
+/// <summary>Maildirs on this machine, with Dovecot's UIDs, POP3 unique-ids and Sieve scripts.</summary>
+internal sealed class MaildirMoveSource(AdminClient client, string pattern, UniqueIdFormat format) : IMoveSource
+{
+    public Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken)
+    {
+        // Dovecot writes the list when it first opens the Maildir, so without it no client knows any id.
+        var path = NameOf(report.Mailbox);
+        var ids = File.Exists(Path.Combine(path, DovecotUidList.FileName)) ? format : null;
+        var folders = MaildirFolders.Open(path, ids);
+
+        // A message gets its POP3 unique-id when it is imported. A client may yet learn another one from Dovecot.
+        var deferred = isInUse && folders[0].Messages is MaildirSource inbox ? inbox.LeaveOutUnnumbered() : 0;
+        if (deferred > 0)
+        {
+            report.Warn(FormattableString.Invariant(
+                $"{deferred} new messages without a Dovecot UID, and any deletions, are left for a later pass."));
+        }
+
+        return Task.FromResult(new SourceMailbox(folders) { IsPartial = deferred > 0 });
+    }
+
+    public async Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken) =>
+        report.Scripts.AddRange(await ScriptImport.RunAsync(
+            client, new(report.Mailbox), ScriptFiles.BesideMaildir(NameOf(report.Mailbox)), isDryRun: false,
+            cancellationToken));
+
+    /// <summary>Dovecot folds login names to lower case by default (auth_username_format).</summary>
+    public string NameOf(string address) => address.Contains('/', StringComparison.Ordinal)
+        ? throw new SourceFault("The address has a \"/\", so it could name another user's directory.")
+        : AddressPattern.Fill(pattern, address) is var path && Directory.Exists(path) ? path
+        : AddressPattern.Fill(pattern, address.ToLowerInvariant());
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+using MailCluster.Admin.Moves;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Import.Moves;
+
+/// <summary>A folder on both servers. Sizes are in bytes, with CRLF line ends.</summary>
+internal sealed record FolderComparison(string Name, long SourceMessages, long SourceOctets, long Messages, long Octets)
+{
+    public const string Equal = "equal";
+
+    public string Verdict =>
+        Messages < SourceMessages ? "fewer here" : Messages > SourceMessages ? "more here"
+        : Octets != SourceOctets ? "size differs" : Equal;
+
+    /// <summary>Compares each folder here with the folders of the source that were imported into it.</summary>
+    /// <param name="withSizes">False to leave out the source's sizes, which may take reading every message.</param>
+    public static List<FolderComparison> Of(SourceMailbox source, ImportReport pass, MoveView here, bool withSizes) =>
+    [
+        .. from folder in pass.Folders
+        group folder by folder.Target ?? folder.Name into merged
+        let target = here.Folders.FirstOrDefault(each => FolderName.Equals(each.Name, merged.Key))
+        let sources = source.Folders.Where(each => withSizes && merged.Any(folder => folder.Name == each.Name))
+        select new FolderComparison(
+            merged.Key, merged.Sum(static folder => folder.SourceMessages), sources.Sum(each => SizeOf(source, each)),
+            target?.Messages ?? 0, target?.Octets ?? 0),
+    ];
+
+    private static long SizeOf(SourceMailbox source, SourceFolder folder) =>
+        source.Octets?.TryGetValue(folder.Name, out var octets) == true ? octets
+        : folder.Messages.Read().Where(static message => !message.IsLeftOut)
+            .Sum(message => folder.Messages.IsRemote ? message.Octets : Measure(message));
+
+    /// <summary>Dovecot records the size with CRLF in the file's name, as ",W=". Other files are read.</summary>
+    private static long Measure(SourceMessage message)
+    {
+        if (Path.GetFileName(message.Name).Split(",W=") is [_, var rest]
+            && long.TryParse(rest.Split(',', ':')[0], CultureInfo.InvariantCulture, out var size))
+        {
+            return size;
+        }
+
+        try
+        {
+            using var content = message.Open().Content;
+            Span<byte> buffer = stackalloc byte[16 * 1024];
+            for (size = 0; content.Read(buffer) is > 0 and var count;)
+            {
+                size += count;
+            }
+
+            return size;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SourceFault)
+        {
+            // The pass has reported the message, or it was deleted since.
+            return 0;
+        }
+    }
+}
+
+/// <summary>The result of "move run" for one mailbox.</summary>
+internal sealed record MovedMailbox(string Mailbox)
+{
+    public string State { get; set; } = MoveNames.None;
+
+    /// <summary>Why the mailbox needs another run, or null.</summary>
+    public string? Problem { get; set; }
+
+    /// <summary>How long the mailbox was closed on both clusters. Null unless this run has closed it.</summary>
+    public double? ClosedSeconds { get; set; }
+
+    public List<ImportReport> Passes { get; } = [];
+
+    public IReadOnlyList<FolderComparison> Folders { get; set; } = [];
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
+[JsonSerializable(typeof(MovedMailbox[]))]
+internal sealed partial class MoveReportJson : JsonSerializerContext;
