@@ -36,6 +36,7 @@ using MailCluster.Admin.Queue;
 using MailCluster.Admin.Quotas;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Relays;
+using MailCluster.Admin.Reload;
 using MailCluster.Admin.Removed;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Restores;
@@ -163,5 +164,6 @@ internal static class AdminFeatures
         new([typeof(BodyOperations)], BodyEndpoints.Map, () => BodyJson.Default, null),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
         new([typeof(JobOperations)], JobEndpoints.Map, () => JobJson.Default, JobCommand.AddTo),
+        new([typeof(ReloadOperations)], ReloadEndpoints.Map, () => ReloadJson.Default, ReloadCommand.AddTo),
     ];
 }

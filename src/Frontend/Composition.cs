@@ -103,6 +103,17 @@ internal static class Composition
         }
     }
 
+    public static LogonLimitOptions LogonLimitsOf(LogonOptions options) => new()
+    {
+        FailuresPerSource = options.MaxLogonFailuresPerSource,
+        FailuresPerUser = options.MaxLogonFailuresPerUser,
+        Window = options.LogonFailureWindow,
+        MaxDelay = options.MaxLogonDelay,
+    };
+
+    public static QuotaPolicy QuotaPolicyOf(StorageQuotaOptions options) =>
+        new() { Preset = options.Preset, IsPermanent = options.OverQuotaReply == OverQuotaReply.Permanent };
+
     /// <summary>The configuration has been validated, so the advertised address and the TLS files are set.</summary>
     private static ClusterNodeOptions ClusterOptionsOf(MailClusterOptions options) => new()
     {
@@ -131,7 +142,7 @@ internal static class Composition
         var services = builder.Services;
         services.AddSingleton(time);
         services.AddSingleton(foundation.Loggers).AddSingleton(typeof(ILogger<>), typeof(CategoryLogger<>));
-        services.AddSingleton(foundation.Meters);
+        services.AddSingleton(foundation.Meters).AddSingleton(foundation.Log);
         services.AddSingleton(foundation.Exporter);
         services.AddSingleton(options);
         services.AddSingleton(store);
@@ -228,13 +239,7 @@ internal static class Composition
         services.AddSingleton(new SourceLimitOptions
         {
             HashSecret = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
-            Logons = new LogonLimitOptions
-            {
-                FailuresPerSource = options.Accounts.MaxLogonFailuresPerSource,
-                FailuresPerUser = options.Accounts.MaxLogonFailuresPerUser,
-                Window = options.Accounts.LogonFailureWindow,
-                MaxDelay = options.Accounts.MaxLogonDelay,
-            },
+            Logons = LogonLimitsOf(options.Accounts),
         });
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
@@ -304,11 +309,7 @@ internal static class Composition
             provider.GetRequiredService<Maildrops>(), provider.GetRequiredService<RetentionOptions>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<QuotaMetrics>(),
             provider.GetRequiredService<ILoggerFactory>()));
-        services.AddSingleton(new QuotaPolicy
-        {
-            Preset = options.Preset,
-            IsPermanent = options.OverQuotaReply == OverQuotaReply.Permanent,
-        });
+        services.AddSingleton(QuotaPolicyOf(options));
         services.AddSingleton(new RetentionOptions
         {
             Interval = options.RetentionSweepInterval,
@@ -326,6 +327,7 @@ internal static class Composition
                 provider.GetRequiredService<ILoggerFactory>())
             {
                 Activity = provider.GetRequiredService<ActivityRecorder>(),
+                LogsMessages = provider.GetRequiredService<Reloadable<LogOptions>>().Value.LogsMessages,
             });
 
     private static void AddEdge(IServiceCollection services, MailClusterOptions options)

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 
@@ -11,8 +12,9 @@ internal sealed class Foundation : IDisposable
     private readonly LineLoggerProvider _lines;
     private TelemetryExport? _telemetry;
 
-    private Foundation(ServiceProvider services, LineLoggerProvider lines)
+    private Foundation(ServiceProvider services, LineLoggerProvider lines, Reloadable<LogOptions> log)
     {
+        Log = log;
         _services = services;
         _lines = lines;
         Loggers = services.GetRequiredService<ILoggerFactory>();
@@ -21,6 +23,8 @@ internal sealed class Foundation : IDisposable
         Exporter = new PrometheusExporter(Meters, Loggers.CreateLogger<PrometheusExporter>());
         ProcessMetrics.Observe(Meters.Create(PrometheusExporter.MeterName));
     }
+
+    public Reloadable<LogOptions> Log { get; }
 
     public ILoggerFactory Loggers { get; }
 
@@ -33,17 +37,18 @@ internal sealed class Foundation : IDisposable
 
     public static Foundation Make(LogOptions options, Stream output, TimeProvider time)
     {
-        var lines = new LineLoggerProvider(options, output, time);
+        var log = new Reloadable<LogOptions>(options);
+        var lines = new LineLoggerProvider(log, output, time);
         var services = new ServiceCollection();
         services.AddMetrics();
         services.AddLogging(logging => logging
-            .SetMinimumLevel(options.Level)
+            .AddFilter(level => level >= log.Value.Level)
             // ASP.NET Core's request and connection logs would duplicate ours.
-            .AddFilter("Microsoft", options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning)
+            .AddFilter("Microsoft", level => level >= LogLevel.Warning && level >= log.Value.Level)
             // The command reports a failed start or shutdown itself, without a stack trace.
             .AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.Critical)
             .AddProvider(lines));
-        return new Foundation(services.BuildServiceProvider(), lines);
+        return new Foundation(services.BuildServiceProvider(), lines, log);
     }
 
     public void Dispose()

@@ -1,9 +1,11 @@
 using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Reload;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Restores;
 using MailCluster.Admin.Sessions;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Reload;
 
 namespace MailCluster.Frontend;
 
@@ -14,11 +16,15 @@ internal static class ManagementServices
     {
         services.AddSingleton(provider => new NodeQuestions(options.Node.Name, provider));
         services.AddKeyedSingleton<INodeAnswerer, OpenSessions>(SessionQuestion.Kind);
-        services.AddSingleton(_ => new RoutedTenants(
-            [.. options.Outbound.Routes.Select(static route => route.Tenant).OfType<string>()]));
+        services.AddSingleton(_ => new RoutedTenants(RoutedTenantsOf(options)));
+        services.AddSingleton<RunningSettings>().AddSingleton<ConfigurationReload>()
+            .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigurationReload>());
         services.AddSingleton(provider => new BackupSources(
             options.Restore.Directory,
             options.Restore.Databases.ToDictionary(static copy => copy.Name, static copy => copy.ConnectionString),
             provider.GetRequiredService<TimeProvider>()));
     }
+
+    public static string[] RoutedTenantsOf(MailClusterOptions options) =>
+        [.. options.Outbound.Routes.Select(static route => route.Tenant).OfType<string>()];
 }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Runtime;
 using MailCluster.Admin.Quarantine;
 using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Options;
@@ -14,7 +15,8 @@ internal static class PolicyServices
 {
     public static void AddIncomingPolicy(this IServiceCollection services, SmtpOptions options)
     {
-        services.AddSingleton(options.DnsLists).AddSingleton(options.Greylisting).AddSingleton(options.HeldJunk);
+        services.AddSingleton(new Reloadable<DnsListOptions>(options.DnsLists))
+            .AddSingleton(new Reloadable<GreylistOptions>(options.Greylisting)).AddSingleton(options.HeldJunk);
         services.AddSingleton<GreylistStore>().AddSingleton<SenderListStore>().AddSingleton<QuarantineStore>();
         services.AddSingleton<PolicyMetrics>().AddSingleton<QuarantineSize>().AddSingleton<QuarantineRows>();
         services.AddSingleton<DnsLists>().AddSingleton<Greylist>().AddSingleton<ListOwners>();

@@ -67,7 +67,7 @@ internal static class RemoteMail
             .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>().AddSingleton<ClientNames>();
         services.AddSingleton(new RouteOptions
         {
-            Routes = [.. mail.Routes.Select(route => RouteOf(route, tenants))],
+            Routes = RoutesOf(mail, tenants),
             OwnNames = ownNames,
             OwnAddresses = [.. OwnAddresses(options)],
             AllowedNetworks = mail.AllowedNetworks,
@@ -180,6 +180,11 @@ internal static class RemoteMail
 
         return tenants;
     }
+
+    /// <exception cref="IOException">A password file cannot be read.</exception>
+    public static ImmutableArray<Route> RoutesOf(
+        RemoteMailOptions mail, IReadOnlyDictionary<string, TenantId> tenants) =>
+        [.. mail.Routes.Select(route => RouteOf(route, tenants))];
 
     private static Route RouteOf(RemoteRouteOptions route, IReadOnlyDictionary<string, TenantId> tenants)
     {

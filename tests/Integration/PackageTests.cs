@@ -49,6 +49,8 @@ public sealed partial class PackageTests
         start
         inside mailcluster domain add example.org
         inside mailcluster user add alice@example.org --password secret
+        chroot "$view" setpriv --reuid "$user" --regid "$user" --init-groups env "$(said Environment)" \
+          $(said ExecReload)
         send 'a package'
         read_first
         send restored

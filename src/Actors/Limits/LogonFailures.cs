@@ -16,6 +16,9 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
     private readonly ExpiringMap<Pair, FailureLevel> _known =
         new(options.KnownMax, options.KnownLifetime.Ticks, new PairComparer(comparer));
 
+    /// <summary>A reload replaces the limits and delays. The tables keep their sizes and lifetimes.</summary>
+    public LogonLimitOptions Options { get; set; } = options;
+
     /// <summary>Number of entries, including some whose failures have expired.</summary>
     public int Count
     {
@@ -82,27 +85,27 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
         }
     }
 
-    private int? LimitOf(LimitKey subject) => subject.IsSource ? options.FailuresPerSource : options.FailuresPerUser;
+    private int? LimitOf(LimitKey subject) => subject.IsSource ? Options.FailuresPerSource : Options.FailuresPerUser;
 
-    private long EachOf(int limit) => Math.Max(options.Window.Ticks / limit, 1);
+    private long EachOf(int limit) => Math.Max(Options.Window.Ticks / limit, 1);
 
     private LogonVerdict Weigh(FailureLevel level, long now, int limit, bool isKnown)
     {
         var failures = level.At(now, EachOf(limit));
         if (failures >= limit)
         {
-            return new(options.MaxDelay, IsRefused: true, isKnown);
+            return new(Options.MaxDelay, IsRefused: true, isKnown);
         }
 
-        var over = failures - options.FreeFailures;
+        var over = failures - Options.FreeFailures;
         if (over <= 0)
         {
             return new(TimeSpan.Zero, IsRefused: false, isKnown);
         }
 
         // After 30 doublings any delay exceeds the maximum.
-        var delay = options.FirstDelay.Ticks << Math.Min(over - 1, 30);
-        return new(TimeSpan.FromTicks(Math.Min(delay, options.MaxDelay.Ticks)), IsRefused: false, isKnown);
+        var delay = Options.FirstDelay.Ticks << Math.Min(over - 1, 30);
+        return new(TimeSpan.FromTicks(Math.Min(delay, Options.MaxDelay.Ticks)), IsRefused: false, isKnown);
     }
 
     private readonly record struct Pair(LimitKey Name, SourceKey Source);

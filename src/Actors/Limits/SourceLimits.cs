@@ -23,6 +23,7 @@ public sealed partial class SourceLimits
     private readonly LimitsMetrics _metrics;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
+    private readonly LogonFailures _failures;
     private long _lateLogged = long.MinValue;
 
     public SourceLimits(ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log)
@@ -36,10 +37,10 @@ public sealed partial class SourceLimits
         _refusals = new Refusals(options, _time, comparer);
         _deadline = shards.Relay is null ? options.AskDeadline : options.ClusterAskDeadline;
         Entities = new LiveEntities(shards.System, options.IdleTimeout / SourceActor.SweepsPerIdleTimeout);
+        _failures = new LogonFailures(options.Logons, _time, comparer);
         var dependencies = new SourceDependencies(
             shards, options, Entities, shards.Relay is { } relay ? new PermitReports(relay, _held, comparer) : null,
-            new TarpitDelays(options, _time, comparer), new LogonFailures(options.Logons, _time, comparer), _refusals,
-            _time, _log);
+            new TarpitDelays(options, _time, comparer), _failures, _refusals, _time, _log);
         shards.Sources = SourceActor.Props(dependencies);
         _residents = shards.Relay is null ? null : new LimitResidents(dependencies, _held, metrics);
         Logons = new LogonLimits(shards, options.AskDeadline, metrics);
@@ -47,6 +48,8 @@ public sealed partial class SourceLimits
             () => dependencies.Occupied.Count, () => _held.Count, () => dependencies.Tarpit.Count,
             () => dependencies.Failures.Count);
     }
+
+    internal void Reload(LogonLimitOptions logons) => _failures.Options = logons;
 
     /// <summary>Returns the shard that counts this key. It is the same in every process and version.</summary>
     public static ShardId ShardOf(SourceKey source) => LimitKey.Of(source).Shard;

@@ -40,10 +40,10 @@ public sealed record MailboxQuota(string Address, EffectiveLimits Limits, Tenant
 public sealed class MailboxQuotas : IDisposable
 {
     private readonly IQuotaStore _store;
-    private readonly QuotaPolicy _policy;
     private readonly QuotaMetrics _metrics;
     private readonly BoundedCache<MailboxId, MailboxQuota?> _quotas;
     private readonly TenantQuotaCache _tenants;
+    private volatile QuotaPolicy _policy;
 
     public MailboxQuotas(IQuotaStore store, QuotaPolicy policy, TimeProvider time, QuotaMetrics metrics)
     {
@@ -134,6 +134,12 @@ public sealed class MailboxQuotas : IDisposable
         || limits.HasRoom(await _store.UsedOctetsAsync(mailbox, cancellationToken), octets);
 
     public void Dispose() => _store.Changed -= _quotas.Clear;
+
+    internal void Reload(QuotaPolicy policy)
+    {
+        _policy = policy;
+        _quotas.Clear();
+    }
 
     /// <summary>Returns the cached limits, or null if they are not in the cache.</summary>
     internal MailboxQuota? Held(MailboxId mailbox) => _quotas.TryGet(mailbox, out var held) ? held : null;

@@ -44,7 +44,7 @@ internal sealed class SendingPolicy : IDisposable
     public SendingMetrics Metrics { get; }
 
     /// <summary>The values from the configuration file, by the name of the setting.</summary>
-    public IReadOnlyDictionary<string, string> Configured { get; }
+    public IReadOnlyDictionary<string, string> Configured { get; private set; }
 
     /// <summary>The host's rules as last read, for callers that cannot wait. Stale ones start a read.</summary>
     public SendingRules Current => Fresh ?? _last;
@@ -145,6 +145,12 @@ internal sealed class SendingPolicy : IDisposable
             ArcDomain = isSealed ? rules.Of(SendingSetting.ArcDomain, default).Name ?? domain : null,
             ConnectionsMax = rules.OfDestination(SendingSetting.DestinationConnections, transfer.Queue.Domain),
         };
+    }
+
+    public void Reload(OutboundOptions options)
+    {
+        Configured = ConfiguredBy(options);
+        Drop("");
     }
 
     public void Dispose() => _store.Changed -= Drop;

@@ -61,6 +61,9 @@ public sealed class MailTrace : IAsyncDisposable
     /// <summary>Also receives every event, even if the trace is turned off.</summary>
     internal ActivityRecorder? Activity { get; init; }
 
+    /// <summary>Whether each step of a delivery is also logged, even if the trace is turned off.</summary>
+    internal bool LogsMessages { get; set; }
+
     /// <summary>Writes and trims in the background, until disposed. A node uses its own job runner instead.</summary>
     public void Start() => _ownRunner = new JobRunner(_time, _log).Start(CreateJobs());
 
@@ -75,6 +78,11 @@ public sealed class MailTrace : IAsyncDisposable
     {
         var now = _time.GetUtcNow();
         Activity?.Count(what, now);
+        if (LogsMessages && DeliveryOutcomes.IsDeliveryStep(what))
+        {
+            TraceLog.Step(_log, what);
+        }
+
         lock (_gate)
         {
             Count(what);

@@ -7,7 +7,7 @@ internal static class CommandOverview
 {
     private static readonly (string Heading, string[] Commands)[] s_groups =
     [
-        ("Set up and run", ["init", "serve", "doctor", "check-config", "cluster", "jobs", "certificate"]),
+        ("Set up and run", ["init", "serve", "doctor", "check-config", "reload", "cluster", "jobs", "certificate"]),
         ("Tenants and users", ["tenant", "domain", "user", "alias", "app-password", "directory", "quota", "search"]),
         ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export", "move"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine"]),

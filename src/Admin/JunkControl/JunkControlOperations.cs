@@ -1,16 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Storage.Stores;
+using Refusal = MailCluster.Admin.Operations.Refusal;
 
 namespace MailCluster.Admin.JunkControl;
 
 /// <summary>Shows the state of the DNS lists and of greylisting, which are set in the configuration file.</summary>
 internal sealed class JunkControlOperations(
-    DnsLists lists, DnsListOptions listOptions, GreylistStore greylist, GreylistOptions greylistOptions,
-    HeldJunkOptions held, QuarantineSize quarantine)
+    DnsLists lists, Reloadable<DnsListOptions> listSettings, GreylistStore greylist,
+    Reloadable<GreylistOptions> greylistSettings, HeldJunkOptions held, QuarantineSize quarantine)
 {
     public async Task<Outcome<JunkControlView>> ShowAsync(Caller caller, CancellationToken cancellationToken)
     {
@@ -19,6 +21,7 @@ internal sealed class JunkControlOperations(
             return denied;
         }
 
+        var (listOptions, greylistOptions) = (listSettings.Value, greylistSettings.Value);
         return new JunkControlView(
             [.. (await lists.TestAsync()).Select(static answer => View(answer, "working", "untested"))],
             listOptions.RefuseScore, listOptions.JunkScore,

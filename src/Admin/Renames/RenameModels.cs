@@ -37,9 +37,11 @@ internal sealed record RenameView(
 }
 
 /// <summary>The tenant names that this node's Outbound.Routes refer to.</summary>
-internal sealed record RoutedTenants(IReadOnlyList<string> Names)
+internal sealed class RoutedTenants(IReadOnlyList<string> names)
 {
     private const string Effect = "Correct it, or the nodes will not start again.";
+
+    public IReadOnlyList<string> Names { get; set; } = names;
 
     public ReferenceView[] ReferencesTo(string tenant) => Names.Contains(tenant, StringComparer.OrdinalIgnoreCase)
         ? [new("configuration", "Configuration", [$"Outbound.Routes refers to \"{tenant}\""], 1, false, Effect)] : [];

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Reload;
 
 namespace MailCluster.Frontend.Commands;
 
@@ -34,8 +35,9 @@ internal static class ConfigurationDocument
         - Endpoints are `address:port`, separated by commas. With port 0, the system picks a port, and
           `--ready-file` reports it.
         - Relative paths start at the working directory.
-        - The last column says when a key has an effect. If you set a key that has none, `check-config` lists it and
-          the node logs a warning at startup.
+        - The last column says when a key has an effect: after a [reload](install.md#change-the-configuration), after
+          a restart, or only in a cluster, where it needs a restart too. If you set a key that has no effect,
+          `check-config` lists it and the node logs a warning at startup.
         - Ids such as OXSMTP-EV-12 and STANXPOP3-V0002 name requirements from Microsoft's MS-OXSMTP and MS-STANXPOP3
           specifications, which describe how Exchange behaves.
 
@@ -66,7 +68,7 @@ internal static class ConfigurationDocument
     private static string Force(OptionDefinition definition) =>
         NotInForce.Find(definition.Key, StoreKind.PostgreSql) is { } unbuilt ? $"not yet: {unbuilt.Waits}"
         : NotInForce.Find(definition.Key, StoreKind.Sqlite) is { } cluster ? $"with {cluster.Waits}"
-        : "yes";
+        : ReloadableKeys.Includes(definition.Key) ? "on reload" : "on restart";
 
     private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal);
 }

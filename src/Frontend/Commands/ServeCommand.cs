@@ -3,13 +3,14 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Reload;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
 
 namespace MailCluster.Frontend.Commands;
 
-/// <summary>Runs a node until SIGTERM or Ctrl-C.</summary>
+/// <summary>Runs a node until SIGTERM or Ctrl-C. SIGHUP reloads its configuration file.</summary>
 internal static class ServeCommand
 {
     private sealed record ServeRequest(string? Config, string? Data, int Users, bool Demo, string? ReadyFile)
@@ -60,6 +61,9 @@ internal static class ServeCommand
         return command;
     }
 
+    private static MailClusterOptions Adjust(MailClusterOptions options, ServeRequest request) =>
+        PortOffset.Apply(WithConsole(WithImap(options, request.Demo), request.Demo), request.PortOffset);
+
     /// <summary>The demo opens a web listener on loopback too, unless one is configured.</summary>
     private static MailClusterOptions WithConsole(MailClusterOptions options, bool isDemo) =>
         isDemo && options.Web.Bindings.IsEmpty
@@ -75,8 +79,8 @@ internal static class ServeCommand
         Terminal terminal, ServeRequest request, CancellationToken cancellationToken)
     {
         var loaded = ConfigurationLoader.Load(request.Config, request.Data);
-        var options = PortOffset.Apply(
-            WithConsole(WithImap(loaded.Options, request.Demo), request.Demo), request.PortOffset);
+        var options = Adjust(loaded.Options, request);
+        using var hangup = request.Config is null ? null : new HangupSignal();
         try
         {
             await using var health = new StartupHealth(options, TimeProvider.System);
@@ -90,7 +94,11 @@ internal static class ServeCommand
             }
 
             var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
+            var reload = node.Services.GetRequiredService<ConfigurationReload>();
+            reload.Source = request.Config is null ? null
+                : new(Path.GetFullPath(request.Config), request.Data, loaded.Values, read => Adjust(read, request));
             await node.StartAsync(health, cancellationToken);
+            hangup?.Start(reload);
             foreach (var (binding, endpoints) in node.Report().Listeners)
             {
                 ServeLog.Listening(

@@ -71,6 +71,9 @@ internal sealed class ClientConnection : ITimed
     /// <summary>Identifies the connection in the limit counters.</summary>
     public long Id { get; init; }
 
+    /// <summary>The listener's settings when the connection was accepted. A reload does not change them.</summary>
+    public MailBinding Binding { get; init; } = null!;
+
     /// <summary>The client's address. Behind a proxy, it comes from the PROXY header.</summary>
     public IPEndPoint Remote
     {

@@ -14,11 +14,12 @@ internal sealed class Connections(
     IdleClock clock, ConnectionAdmission admission, EdgeMetrics metrics, ActivityRecorder activity,
     ILogger<Connections> log)
 {
-    public ClientConnection Begin(ConnectionContext transport, BindingEdge binding)
+    public ClientConnection Begin(ConnectionContext transport, MailBinding binding)
     {
-        metrics.Opened(binding.Protocol);
-        return new ClientConnection(transport, clock, binding.ConnectionTimeout, binding.InactivityTimeout)
+        metrics.Opened(binding.Edge.Protocol);
+        return new ClientConnection(transport, clock, binding.Edge.ConnectionTimeout, binding.Edge.InactivityTimeout)
         {
+            Binding = binding,
             Id = admission.NextConnection(),
         };
     }

@@ -3,6 +3,7 @@ using Akka;
 using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Shared;
@@ -24,37 +25,37 @@ internal sealed class EdgeGraph(Connections connections, ConnectionAdmission adm
     /// A switch that stops accepting, and a task that completes when the last connection has been handed over.
     /// </returns>
     public (UniqueKillSwitch Switch, Task<Done> Ended) Run(
-        MailBinding binding, ImmutableArray<Accepts> listeners, IMaterializer materializer) =>
-        Accepted(binding.Edge, listeners)
+        Reloadable<MailBinding> binding, ImmutableArray<Accepts> listeners, IMaterializer materializer) =>
+        Accepted(binding, listeners)
             .ViaMaterialized(KillSwitches.Single<ClientConnection>(), Keep.Right)
-            .Via(ReadProxyHeader(binding.Edge))
-            .Via(Admit(binding.Edge))
+            .Via(ReadProxyHeader())
+            .Via(Admit())
             .ToMaterialized(
                 Sink.ForEach<ClientConnection>(
-                    connection => sessions.Tell(new Serve(connection, binding), ActorRefs.NoSender)),
+                    connection => sessions.Tell(new Serve(connection, connection.Binding), ActorRefs.NoSender)),
                 Keep.Both)
             .Run(materializer);
 
-    private Source<ClientConnection, NotUsed> Accepted(BindingEdge binding, ImmutableArray<Accepts> listeners) =>
+    private Source<ClientConnection, NotUsed> Accepted(
+        Reloadable<MailBinding> binding, ImmutableArray<Accepts> listeners) =>
         listeners
-            .Select(accepts => Source.FromGraph(
-                new ConnectionSource<ClientConnection>(accepts, transport => connections.Begin(transport, binding))))
+            .Select(accepts => Source.FromGraph(new ConnectionSource<ClientConnection>(
+                accepts, transport => connections.Begin(transport, binding.Value))))
             .Aggregate((all, one) => all.Merge(one));
 
-    private AskStage<ClientConnection> ReadProxyHeader(BindingEdge binding) => Ask(binding, connection =>
-        binding.IsProxy(connection.Remote.Address) ? ProxyHeaders.ReadAsync(connection) : default);
+    private AskStage<ClientConnection> ReadProxyHeader() => Ask(connection =>
+        connection.Binding.Edge.IsProxy(connection.Remote.Address) ? ProxyHeaders.ReadAsync(connection) : default);
 
     /// <summary>Refused connections pass this stage too, because their session sends the refusal.</summary>
-    private AskStage<ClientConnection> Admit(BindingEdge binding) => Ask(binding, async connection =>
+    private AskStage<ClientConnection> Admit() => Ask(async connection =>
     {
-        connection.Slot = await admission.EnterAsync(connection, binding).ConfigureAwait(false);
+        connection.Slot = await admission.EnterAsync(connection, connection.Binding.Edge).ConfigureAwait(false);
         connections.Count(connection);
         return null;
     });
 
-    private AskStage<ClientConnection> Ask(
-        BindingEdge binding, Func<ClientConnection, ValueTask<ConnectionEndReason?>> step) => new(
-        connection => connections.TakeStepAsync(connection, binding, step),
-        connection => _ = connections.EndAsync(connection, binding, ConnectionEndReason.ServerFault),
+    private AskStage<ClientConnection> Ask(Func<ClientConnection, ValueTask<ConnectionEndReason?>> step) => new(
+        connection => connections.TakeStepAsync(connection, connection.Binding.Edge, step),
+        connection => _ = connections.EndAsync(connection, connection.Binding.Edge, ConnectionEndReason.ServerFault),
         WaitingMax);
 }

@@ -29,6 +29,7 @@ internal sealed class MailEdges(
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
     private readonly List<IConnectionListener> _listeners = [];
+    private readonly Dictionary<string, Reloadable<MailBinding>> _bindings = [];
     private readonly List<Task> _graphs = [];
     private readonly CancellationTokenSource _stop = new();
 
@@ -44,10 +45,25 @@ internal sealed class MailEdges(
         foreach (var binding in EdgeEndpoints.Of(options, sasl, certificates.IsUsable, inspectors).ToArray())
         {
             var accepts = binding.Edge.Endpoints.Select(endpoint => Listen(endpoint, binding.Edge)).ToImmutableArray();
-            _graphs.Add(ServeAsync(binding, () => graph.Run(binding, accepts, materializer)));
+            var current = _bindings[binding.Edge.Name] = new(binding);
+            _graphs.Add(ServeAsync(binding, () => graph.Run(current, accepts, materializer)));
         }
 
         return Task.CompletedTask;
+    }
+
+    /// <summary>Gives new connections the new settings. The listeners must be the same as at the start.</summary>
+    public void Reload(MailClusterOptions reloaded)
+    {
+        inspectors.CloseIdleConnections();
+        foreach (var binding in EdgeEndpoints.Of(reloaded, sasl, certificates.IsUsable, inspectors).ToArray())
+        {
+            // The open connections still count against the limit.
+            var current = _bindings[binding.Edge.Name];
+            var slots = current.Value.Edge.Slots;
+            slots.Max = binding.Edge.Slots.Max;
+            current.Value = binding with { Edge = binding.Edge with { Slots = slots } };
+        }
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)

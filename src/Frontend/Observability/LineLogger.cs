@@ -3,12 +3,14 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Observability;
 
 /// <summary>Writes each log entry as one line: plain text, or a JSON object with named fields.</summary>
-internal sealed class LineLogger(string category, LogFormat format, LogQueue queue, TimeProvider time) : ILogger
+internal sealed class LineLogger(string category, Reloadable<LogOptions> options, LogQueue queue, TimeProvider time)
+    : ILogger
 {
     private const int NamesMax = 1000;
 
@@ -32,7 +34,8 @@ internal sealed class LineLogger(string category, LogFormat format, LogQueue que
         string> formatter)
     {
         var text = formatter(state, exception);
-        if (format == LogFormat.Json)
+        var format = options.Value.Format;
+        if (format == LogFormat.Json || (format == LogFormat.Auto && Console.IsOutputRedirected))
         {
             AddJson(logLevel, eventId, state as IReadOnlyList<KeyValuePair<string, object?>>, exception, text);
         }

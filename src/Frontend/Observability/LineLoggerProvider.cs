@@ -1,22 +1,14 @@
+using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Options;
 
 namespace MailCluster.Frontend.Observability;
 
-internal sealed class LineLoggerProvider : ILoggerProvider
+internal sealed class LineLoggerProvider(Reloadable<LogOptions> options, Stream output, TimeProvider time)
+    : ILoggerProvider
 {
-    private readonly LogQueue _queue;
-    private readonly LogFormat _format;
-    private readonly TimeProvider _time;
+    private readonly LogQueue _queue = new(output, options.Value.MaxQueuedLines);
 
-    public LineLoggerProvider(LogOptions options, Stream output, TimeProvider time)
-    {
-        _queue = new LogQueue(output, options.MaxQueuedLines);
-        _format = options.Format != LogFormat.Auto ? options.Format : Console.IsOutputRedirected ? LogFormat.Json
-            : LogFormat.Text;
-        _time = time;
-    }
-
-    public ILogger CreateLogger(string categoryName) => new LineLogger(categoryName, _format, _queue, _time);
+    public ILogger CreateLogger(string categoryName) => new LineLogger(categoryName, options, _queue, time);
 
     public void Dispose() => _queue.Dispose();
 }

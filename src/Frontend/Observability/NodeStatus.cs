@@ -19,6 +19,8 @@ internal sealed class NodeStatus(
 
     public bool IsDraining => _isDraining;
 
+    public bool IsServing => _isServing && !_isDraining;
+
     /// <summary>The reasons why the node is not ready. Empty if it is ready.</summary>
     public IReadOnlyList<string> Reasons
     {

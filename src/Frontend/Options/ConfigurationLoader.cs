@@ -11,7 +11,10 @@ public sealed record LoadedConfiguration(
     MailClusterOptions Options,
     ImmutableArray<string> Advice,
     ImmutableArray<(string Path, string Waits)> NotInForce,
-    ImmutableArray<string> DefaultsNotInForce);
+    ImmutableArray<string> DefaultsNotInForce)
+{
+    internal ConfigurationValues Values { get; init; } = ConfigurationValues.None;
+}
 
 /// <summary>
 /// Loads the configuration file and then the environment. Unknown keys and invalid values are errors.
@@ -66,6 +69,12 @@ public static class ConfigurationLoader
         return [.. reading.Definitions];
     }
 
+    /// <exception cref="ConfigurationFaultException">The configuration is invalid.</exception>
+    internal static LoadedConfiguration LoadValues(ConfigurationValues values, string? dataDirectory) => Load(
+        new ConfigurationBuilder().AddInMemoryCollection(
+            values.ByPath.Select(static value => KeyValuePair.Create($"{Root}:{value.Key}", value.Value))).Build(),
+        null, dataDirectory);
+
     internal static LoadedConfiguration Load(IConfigurationRoot configuration, string? file, string? dataDirectory)
     {
         var reading = new OptionReading(describes: false);
@@ -89,7 +98,10 @@ public static class ConfigurationLoader
         var given = reading.Given.Select(entry => entry.Definition).ToHashSet();
         return new(
             options, [.. reading.Advice], [.. Unbuilt(reading, options.Store.Kind)],
-            [.. Frontend.Options.NotInForce.Keys.Select(entry => entry.Key).Where(key => !given.Contains(key))]);
+            [.. Frontend.Options.NotInForce.Keys.Select(entry => entry.Key).Where(key => !given.Contains(key))])
+        {
+            Values = ConfigurationValues.Of(node),
+        };
     }
 
     /// <summary>

@@ -191,6 +191,8 @@ public sealed record HttpOptions(ImmutableArray<IPEndPoint> Endpoints, string Ad
 
 public sealed record LogOptions(LogLevel Level, LogFormat Format, int MaxQueuedLines)
 {
+    internal bool LogsMessages { get; init; }
+
     internal static LogOptions Read(OptionReader reader) => new(
         reader.Choice("Level", LogLevel.Information,
             "The lowest level that is logged. Information logs one line for each closed connection. Debug adds the "
@@ -200,5 +202,10 @@ public sealed record LogOptions(LogLevel Level, LogFormat Format, int MaxQueuedL
             + "uses Text on a terminal and Json otherwise."),
         reader.Number("MaxQueuedLines", 8192, 16, 1_048_576,
             "How many log lines are buffered while the output is slow. As the buffer fills, lines are dropped, Debug "
-            + "lines first. The number of dropped lines is logged."));
+            + "lines first. The number of dropped lines is logged."))
+    {
+        LogsMessages = reader.Flag("Messages", false,
+            "Logs a line for each outcome of each recipient: delivered, queued, sent, bounced, refused and so on. The "
+            + "lines have the level Information, and contain addresses."),
+    };
 }

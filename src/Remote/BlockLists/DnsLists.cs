@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Dns;
 using Microsoft.Extensions.Logging;
 
@@ -36,7 +37,8 @@ internal sealed record ClientScore(
 
 /// <summary>Asks all configured DNS lists at once, and adds up the weights of those that have a client.</summary>
 internal sealed class DnsLists(
-    DnsListOptions options, IDnsLookup dns, PolicyMetrics metrics, TimeProvider time, ILogger<DnsLists> log)
+    Reloadable<DnsListOptions> settings, IDnsLookup dns, PolicyMetrics metrics, TimeProvider time,
+    ILogger<DnsLists> log)
 {
     /// <summary>After this many failures in a row, a list is paused, so that clients do not wait for it.</summary>
     private const int FailuresMax = 3;
@@ -44,23 +46,34 @@ internal sealed class DnsLists(
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
 
-    private readonly ImmutableArray<ListState> _lists =
-        [.. options.Lists.Select(list => new ListState(new(list, dns)))];
+    private volatile ListSet? _current;
 
-    public bool IsOn => !_lists.IsEmpty;
+    public bool IsOn => !settings.Value.Lists.IsEmpty;
+
+    /// <summary>After a reload, the lists start without a history of failures.</summary>
+    private ListSet Current
+    {
+        get
+        {
+            var options = settings.Value;
+            return _current is { } known && ReferenceEquals(known.Options, options) ? known
+                : _current = new(options, [.. options.Lists.Select(list => new ListState(new(list, dns)))]);
+        }
+    }
 
     /// <summary>Takes no longer than <see cref="DnsListOptions.Timeout"/>.</summary>
     /// <param name="client">An IPv4 address must not be mapped to IPv6.</param>
     public async Task<ClientScore> ScoreAsync(IPAddress client)
     {
-        if (!IsOn || options.ExemptNetworks.Any(network => network.Contains(client)))
+        var (options, lists) = Current;
+        if (lists.IsEmpty || options.ExemptNetworks.Any(network => network.Contains(client)))
         {
             return ClientScore.None;
         }
 
         using var deadline = new CancellationTokenSource(options.Timeout, time);
         ImmutableArray<ListAnswer> answers =
-            [.. await Task.WhenAll(_lists.Select(list => LookUpAsync(list, client, deadline.Token)))];
+            [.. await Task.WhenAll(lists.Select(list => LookUpAsync(list, client, deadline.Token)))];
         var score = answers.Where(static answer => answer.State == ListResult.Listed)
             .Sum(static answer => answer.List.Weight);
         var doubt = answers
@@ -81,9 +94,10 @@ internal sealed class DnsLists(
     /// <summary>Checks the test entries of all lists (RFC 5782 §5).</summary>
     public async Task<ListAnswer[]> TestAsync()
     {
+        var (options, lists) = Current;
         using var deadline = new CancellationTokenSource(options.Timeout, time);
         return await Task.WhenAll(
-            _lists.Select(list => WithinAsync(list.Zone.TestAsync(), list.NoAnswer, deadline.Token)));
+            lists.Select(list => WithinAsync(list.Zone.TestAsync(), list.NoAnswer, deadline.Token)));
     }
 
     /// <summary>A late lookup is not cancelled, so that its result is cached for the client's next attempt.</summary>
@@ -120,6 +134,8 @@ internal sealed class DnsLists(
         });
         return answer;
     }
+
+    private sealed record ListSet(DnsListOptions Options, ImmutableArray<ListState> Lists);
 
     private sealed class ListState(DnsListZone zone)
     {

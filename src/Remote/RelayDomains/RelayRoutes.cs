@@ -18,11 +18,9 @@ internal sealed class RelayRoutes(
 {
     private const int ImplicitTlsPort = 465;
 
-    private readonly RouteTable _configured = new(options.Routes);
-
     public async ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken) =>
         await directory.FindHostedAsync(queue.Domain, cancellationToken) is { Relay: { } relay }
-        && !(_configured.Find(queue) is { Hosts.IsEmpty: false } route && !route.Domain.StartsWith('*'))
+        && !(others.Table.Find(queue) is { Hosts.IsEmpty: false } route && !route.Domain.StartsWith('*'))
             ? await FindAsync(RelayTarget.FromStored(relay), cancellationToken)
             : await others.FindAsync(queue, cancellationToken);
 

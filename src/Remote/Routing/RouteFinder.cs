@@ -17,17 +17,19 @@ namespace MailCluster.Remote.Routing;
 public sealed class RouteFinder(
     RouteOptions options, IDnsLookup dns, StsPolicies? policies, DnsMetrics metrics, Random random) : IRouteFinder
 {
-    private readonly RouteTable _routes = new(options.Routes);
     private readonly HostDemands _demands = new(options, dns, policies, metrics);
 
+    /// <summary>The configured routes. A reload replaces them.</summary>
+    internal RouteTable Table { get; set; } = new(options.Routes);
+
     public async ValueTask<RouteAnswer> FindAsync(QueueKey queue, CancellationToken cancellationToken) =>
-        _routes.Find(queue) is { Hosts.IsEmpty: false } route
+        Table.Find(queue) is { Hosts.IsEmpty: false } route
             ? await FindRelaysAsync(route, cancellationToken)
             : queue.Domain.StartsWith('[')
                 ? OfLiteral(queue.Domain)
                 : await FindExchangersAsync(queue.Domain, cancellationToken);
 
-    public bool HasOwnRoute(QueueKey queue) => _routes.Find(queue) is { Tenant: not null };
+    public bool HasOwnRoute(QueueKey queue) => Table.Find(queue) is { Tenant: not null };
 
     private async ValueTask<RouteAnswer> FindRelaysAsync(Route route, CancellationToken cancellationToken)
     {

@@ -172,6 +172,7 @@ internal static class RoleTable
         new("POST store/audit", Who.Host),
         new("POST store/claim", Who.Host) { Status = 409 },
         new("GET jobs", Who.ReadHost),
+        new("POST reload", Who.Host) { Status = 409 },
         new("GET cluster", Who.ReadHost) { Status = 404 },
         new("POST cluster/nodes/{name}/drain", Who.Host) { Path = "cluster/nodes/a/drain", Status = 404 },
     ];

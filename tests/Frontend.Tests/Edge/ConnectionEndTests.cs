@@ -22,11 +22,12 @@ public sealed class ConnectionEndTests(RunningNode node) : IClassFixture<Running
         var connections = services.GetRequiredService<Connections>();
         var binding = EdgeEndpoints.Smtp(
             node.Node.Options.Smtp.Bindings[0], "mx.example.test", services.GetRequiredService<SaslOffer>(),
-            canTls: false).Edge;
+            canTls: false);
         var (transport, read) = (new Transport(), new TaskCompletionSource());
 
         var end = connections.EndAsync(
-            connections.Begin(transport, binding), binding, ConnectionEndReason.ServerFault, new Driver(read.Task));
+            connections.Begin(transport, binding), binding.Edge, ConnectionEndReason.ServerFault,
+            new Driver(read.Task));
 
         Assert.False(transport.IsDisposed);
         _ = isFailure ? read.TrySetException(new IOException()) : read.TrySetResult();

@@ -74,7 +74,7 @@ public sealed class LogTests
     {
         using var output = new MemoryStream();
         using (var provider =
-            new LineLoggerProvider(new LogOptions(LogLevel.Debug, format, 100), output, TimeProvider.System))
+            new LineLoggerProvider(new(new(LogLevel.Debug, format, 100)), output, TimeProvider.System))
         {
             write(provider.CreateLogger("MailCluster.Some"));
         }

@@ -12,6 +12,7 @@ namespace MailCluster.Integration.Support;
 /// <summary>A running node: the real program in its own process.</summary>
 internal sealed partial class Node : IDisposable
 {
+    private const int SignalHangUp = 1;
     private const int SignalInterrupt = 2;
     private const int SignalKill = 9;
     private const int SignalTerminate = 15;
@@ -151,6 +152,8 @@ internal sealed partial class Node : IDisposable
         Assert.True(result.ExitCode == 0, $"mailcluster {string.Join(' ', words)}: {result.ExitCode}\n{result.Output}");
         return result.Output;
     }
+
+    public void HangUp() => Signal(SignalHangUp);
 
     public void Interrupt() => Signal(SignalInterrupt);
 

@@ -5,15 +5,21 @@ namespace MailCluster.Frontend.Edge.Accept;
 internal sealed class ConnectionSlots(int? max)
 {
     private int _open;
+    private volatile int _max = max ?? -1;
 
-    public int? Max => max;
+    /// <summary>If a reload lowers it, open connections stay, and new ones are refused until there is room.</summary>
+    public int? Max
+    {
+        get => _max is >= 0 and var limit ? limit : null;
+        set => _max = value ?? -1;
+    }
 
     /// <summary>Takes a connection slot. Returns false if none is free.</summary>
     /// <param name="before">The number of slots that were in use before this call.</param>
     public bool TryEnter(out int before)
     {
         before = Interlocked.Increment(ref _open) - 1;
-        if (before < (max ?? int.MaxValue))
+        if (before < (Max ?? int.MaxValue))
         {
             return true;
         }

@@ -27,7 +27,14 @@ internal sealed class BindingInspectors(
     public string? AuthservIdOf(SmtpBindingOptions binding) =>
         binding.SenderChecks == SenderChecks.Off ? null : ResultsName;
 
-    public void Dispose() => _clients.ForEach(static client => client.Dispose());
+    /// <summary>Open sessions go on using their milter clients, with a new connection for each message.</summary>
+    public void CloseIdleConnections()
+    {
+        _clients.ForEach(static client => client.Dispose());
+        _clients.Clear();
+    }
+
+    public void Dispose() => CloseIdleConnections();
 
     private OriginInspector Origin(SmtpBindingOptions binding, string authservId) => new(
         origin, authservId, binding.SenderChecks == SenderChecks.Policy ? actions : null, originMetrics, directory);

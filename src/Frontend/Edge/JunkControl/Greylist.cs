@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
@@ -17,7 +18,8 @@ namespace MailCluster.Frontend.Edge.JunkControl;
 /// sending.
 /// </summary>
 internal sealed class Greylist(
-    GreylistOptions options, GreylistStore store, PolicyMetrics metrics, TimeProvider time, ILogger<Greylist> log)
+    Reloadable<GreylistOptions> options, GreylistStore store, PolicyMetrics metrics, TimeProvider time,
+    ILogger<Greylist> log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
@@ -29,7 +31,9 @@ internal sealed class Greylist(
     private long _nextCount;
     private Task _counting = Task.CompletedTask;
 
-    public bool IsOn => options.IsOn;
+    public bool IsOn => Options.IsOn;
+
+    private GreylistOptions Options => options.Value;
 
     /// <summary>The job also runs while greylisting is off, for the entries that are left from before.</summary>
     public Job CreateJob() => new(
@@ -45,7 +49,7 @@ internal sealed class Greylist(
     public async ValueTask<TimeSpan?> CheckAsync(
         IPAddress client, string helo, string sender, string recipient, Func<ValueTask<bool>> passesSpf)
     {
-        if (!IsOn || options.ExemptNetworks.Any(network => network.Contains(client)))
+        if (!IsOn || Options.ExemptNetworks.Any(network => network.Contains(client)))
         {
             return null;
         }
@@ -61,9 +65,9 @@ internal sealed class Greylist(
         if (entries.FirstOrDefault(entry => entry.Id == known) is { } host)
         {
             // Extending the entry only now and then saves a write for almost every message.
-            if (host.Expires - now < options.KeepKnownFor * 0.9)
+            if (host.Expires - now < Options.KeepKnownFor * 0.9)
             {
-                await store.SaveAsync([known], now, now + options.KeepKnownFor, CancellationToken.None);
+                await store.SaveAsync([known], now, now + Options.KeepKnownFor, CancellationToken.None);
             }
 
             return Result("known", null);
@@ -82,17 +86,17 @@ internal sealed class Greylist(
                 return Result("full", null);
             }
 
-            await store.SaveAsync([triplet], now, now + options.RetryWindow, CancellationToken.None);
-            return Result("new", options.Delay);
+            await store.SaveAsync([triplet], now, now + Options.RetryWindow, CancellationToken.None);
+            return Result("new", Options.Delay);
         }
 
-        if (attempt.FirstSeen + options.Delay > now)
+        if (attempt.FirstSeen + Options.Delay > now)
         {
-            return Result("early", attempt.FirstSeen + options.Delay - now);
+            return Result("early", attempt.FirstSeen + Options.Delay - now);
         }
 
         await store.SaveAsync(
-            await TryTakeRoomAsync(now) ? [known, triplet] : [triplet], now, now + options.KeepKnownFor,
+            await TryTakeRoomAsync(now) ? [known, triplet] : [triplet], now, now + Options.KeepKnownFor,
             CancellationToken.None);
         return Result("retried", null);
     }
@@ -132,11 +136,11 @@ internal sealed class Greylist(
     {
         try
         {
-            var room = options.EntriesMax - await store.CountAsync(CancellationToken.None);
+            var room = Options.EntriesMax - await store.CountAsync(CancellationToken.None);
             Volatile.Write(ref _room, room);
             if (room <= 0)
             {
-                PolicyLog.GreylistFull(log, options.EntriesMax);
+                PolicyLog.GreylistFull(log, Options.EntriesMax);
             }
         }
         catch (StoreUnavailableException)

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Shared;
@@ -12,11 +13,9 @@ namespace MailCluster.Frontend.Edge.JunkControl;
 /// checks are created when the first recipient needs one.
 /// </summary>
 internal sealed class IncomingPolicy(
-    DnsListOptions lists, GreylistOptions greylist, ListOwners owners, AccountDirectory directory,
-    IServiceProvider services)
+    Reloadable<DnsListOptions> lists, Reloadable<GreylistOptions> greylist, ListOwners owners,
+    AccountDirectory directory, IServiceProvider services)
 {
-    private readonly bool _checksAllClients = greylist.IsOn || !lists.Lists.IsEmpty;
-
     public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
 
     public JunkSorter Sorter => field ??= services.GetRequiredService<JunkSorter>();
@@ -37,7 +36,7 @@ internal sealed class IncomingPolicy(
             }
         }
 
-        if (isUnauthenticated ? _checksAllClients : neighbour is null)
+        if (isUnauthenticated ? greylist.Value.IsOn || !lists.Value.Lists.IsEmpty : neighbour is null)
         {
             return isUnauthenticated;
         }

@@ -1,0 +1,28 @@
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Reload;
+
+/// <summary>Applies the configuration file to the running node. If it refuses, nothing has changed.</summary>
+internal interface IConfigurationReload
+{
+    string Node { get; }
+
+    Task<Outcome<ReloadView>> ReloadAsync(CancellationToken cancellationToken);
+}
+
+/// <summary>Reloads the configuration of this node only, because each node has its own file.</summary>
+internal sealed class ReloadOperations(IConfigurationReload configuration, AuditLog auditLog)
+{
+    public async Task<Outcome<ReloadView>> ReloadAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        using var audit = caller.Audit("node.reload", null, configuration.Node);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        return await configuration.ReloadAsync(cancellationToken);
+    }
+}
