@@ -190,7 +190,7 @@ internal static class RemoteMail
     {
         var login = route.User is not { } user ? null
             : TokensOf(route) is { } tokens ? new RemoteLogin(user, "") { Tokens = tokens }
-            : new RemoteLogin(user, File.ReadAllText(route.PasswordFile!).TrimEnd('\r', '\n'));
+            : new RemoteLogin(user, PasswordOf(route));
         return new(
             DomainName.ToAscii(route.Domain),
             route.Tenant is { } tenant ? tenants[tenant] : null,
@@ -199,6 +199,18 @@ internal static class RemoteMail
                     host.Host, host.Port, DemandOf(route.Tls, host.Host), host.Port == RemoteRouteOptions.TlsPort,
                     login)),
             ]);
+    }
+
+    private static string PasswordOf(RemoteRouteOptions route)
+    {
+        try
+        {
+            return File.ReadAllText(route.PasswordFile!).TrimEnd('\r', '\n');
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"Outbound:Routes:PasswordFile cannot be read: {e.Message}", e);
+        }
     }
 
     /// <summary>Reads the route's OAuth file. Returns null if it has none.</summary>
