@@ -146,11 +146,12 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
     public void A_setting_that_needs_a_restart_is_named_until_it_is_changed_back()
     {
         JsonNode? endpoint = Gateway["Endpoint"]!.DeepClone();
-        (Gateway["Endpoint"], Root["Node"]!["Name"]) = ("127.0.0.2:0", "mx2.example.test");
+        JsonNode node = Root[nameof(Node)]!;
+        (Gateway["Endpoint"], node["Name"]) = ("127.0.0.2:0", "mx2.example.test");
         Reload();
 
         string second = Reload();
-        (Gateway["Endpoint"], Root["Node"]!["Name"]) = (endpoint, "mx1.example.test");
+        (Gateway["Endpoint"], node["Name"]) = (endpoint, "mx1.example.test");
 
         Assert.Contains(
             "needs a restart: Node:Name\n  needs a restart: Smtp:Bindings:0:Endpoint\n", second,

@@ -66,9 +66,11 @@ internal sealed class AnnotationStore(ISqlEngine engine)
 
         foreach (var (name, value) in entries)
         {
-            _ = await (value is not null ? session.RunAsync(Upsert, mailbox, owner, name, value) : session.RunAsync(
-                "DELETE FROM annotation WHERE mailbox = $1 AND folder = $2 AND name = $3", mailbox, owner, name))
-                .ConfigureAwait(false);
+            _ = value is not null
+                ? await session.RunAsync(Upsert, mailbox, owner, name, value).ConfigureAwait(false)
+                : await session.RunAsync(
+                    "DELETE FROM annotation WHERE mailbox = $1 AND folder = $2 AND name = $3", mailbox, owner, name)
+                    .ConfigureAwait(false);
         }
 
         return ChangeOutcome.Done;

@@ -65,9 +65,12 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
                 var now = time.GetUtcNow().ToUnixTimeMilliseconds();
                 foreach (var (key, note, former) in marks)
                 {
-                    await (note is null ? session.RunAsync(MailboxSql.ForgetImport, mailbox.Value, key)
-                        : former is null ? session.RunAsync(Put, mailbox.Value, key, note, now)
-                        : session.RunAsync(Rename, mailbox.Value, key, note, now, former)).ConfigureAwait(false);
+                    _ = note is null
+                        ? await session.RunAsync(MailboxSql.ForgetImport, mailbox.Value, key).ConfigureAwait(false)
+                        : former is null
+                            ? await session.RunAsync(Put, mailbox.Value, key, note, now).ConfigureAwait(false)
+                            : await session.RunAsync(Rename, mailbox.Value, key, note, now, former)
+                                .ConfigureAwait(false);
                 }
 
                 return true;

@@ -156,7 +156,7 @@ public abstract class FolderSuite(ManagedNode node)
         Assert.Null(await client.Inbox.GetMetadataAsync(new MetadataTag("/private/b/0"), Cancelled));
 
         static MetadataCollection Entries(string name, int count, string? value) =>
-            [.. Enumerable.Range(0, count).Select(n => new Metadata(new($"/private/{name}/{n}"), value))];
+            [.. Enumerable.Range(0, count).Select(n => new Metadata(new($"/private/{name}/{n}"), value!))];
 
         async Task RefusedAsync(string text, MetadataCollection entries) => Assert.Contains(
             text,

@@ -427,9 +427,10 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private async ValueTask<MailboxChanged?> ChangeAsync(MailboxId mailbox, ImapEffect.Change change)
     {
-        if (change.Octets > 0 && !await (change.IsCopyToTrash
-            ? services.Quotas.HasRoomInTrashAsync(mailbox, change.Octets, CancellationToken.None)
-            : services.Quotas.HasRoomAsync(mailbox, change.Octets, CancellationToken.None)).ConfigureAwait(false))
+        if (change.Octets > 0 && !(change.IsCopyToTrash
+            ? await services.Quotas.HasRoomInTrashAsync(mailbox, change.Octets, CancellationToken.None)
+                .ConfigureAwait(false)
+            : await services.Quotas.HasRoomAsync(mailbox, change.Octets, CancellationToken.None).ConfigureAwait(false)))
         {
             return new(ChangeOutcome.OverQuota);
         }

@@ -10,6 +10,8 @@ namespace MailCluster.Shared.Imap.Commands;
 /// </summary>
 internal static class GetMetadata
 {
+    private static readonly SearchValues<char> NeedQuotes = SearchValues.Create(" (){\"\\");
+
     public static readonly ImapCommandSpec Spec = new("GETMETADATA", ImapStates.LoggedIn, ImapUpdates.All, Execute);
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
@@ -73,7 +75,7 @@ internal static class GetMetadata
 
     private static void Write(IBufferWriter<byte> output, Annotation entry)
     {
-        if (entry.Name.AsSpan().ContainsAny(" (){\"\\"))
+        if (entry.Name.AsSpan().ContainsAny(NeedQuotes))
         {
             output.SayString(entry.Name);
         }
