@@ -196,9 +196,19 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         return Copy(_piece[(int)(offset - _pieceStart)..], destination);
     }
 
-    private ValueTask<int> FetchAsync(long offset, Memory<byte> destination) =>
-        Edited?.ReadAsync(offset, destination)
-            ?? bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None);
+    /// <summary>Reads nothing if the message was deleted.</summary>
+    private async ValueTask<int> FetchAsync(long offset, Memory<byte> destination)
+    {
+        try
+        {
+            return await (Edited?.ReadAsync(offset, destination)
+                ?? bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None)).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException failure) when (failure.IsBodyDeleted())
+        {
+            return 0;
+        }
+    }
 
     /// <summary>A binary message that does not end in CRLF gets one, which <see cref="Length"/> counts.</summary>
     private int WriteLastLineEnd(long offset, Span<byte> destination)

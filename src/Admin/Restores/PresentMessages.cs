@@ -42,9 +42,9 @@ internal sealed class PresentMessages(IBodyStore bodies, int headOctets)
             {
                 count = await bodies.ReadAsync(body, 0, _head, cancellationToken);
             }
-            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            catch (StoreUnavailableException failure) when (failure.IsBodyLost() || failure.IsBodyDeleted())
             {
-                // A lost message counts as missing, so the backup's copy is restored.
+                // A lost or erased message counts as missing, so the backup's copy is restored.
                 continue;
             }
 

@@ -111,8 +111,7 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
     }
 
     private async ValueTask<BodyRow> FindAsync(long body, long offset, int octets, CancellationToken stop) =>
-        await rows.FindAsync(body, offset, octets, stop).ConfigureAwait(false)
-            ?? throw new StoreUnavailableException($"Body {body} is not in the store.");
+        await rows.FindAsync(body, offset, octets, stop).ConfigureAwait(false) ?? throw DeletedBody.Failure(body);
 
     private async ValueTask<int> ReadAsync(
         BodyRow row, long offset, Memory<byte> destination, CancellationToken cancellationToken)

@@ -80,12 +80,20 @@ internal sealed class SealedBodyStore(
         IsInUse ? new(0) : plain.ReadMessagesAsync(mailbox, entries, destination, cancellationToken);
 
     public ValueTask<int> ReadBeginningsAsync(
-        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
-        _reader?.ReadBeginningsAsync(beginnings, destination, cancellationToken) ?? OrSealedAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken)
+    {
+        // A message that is too large for the read-ahead buffer is read alone, and its download begins here.
+        if (beginnings.Span is [var only])
+        {
+            Downloads.Note(only.Body.Value, only.Octets);
+        }
+
+        return _reader?.ReadBeginningsAsync(beginnings, destination, cancellationToken) ?? OrSealedAsync(
             plain.ReadBeginningsAsync(beginnings, destination, cancellationToken),
             (beginnings, destination, cancellationToken),
             static (store, read) =>
                 store.ReadBeginningsAsync(read.beginnings, read.destination, read.cancellationToken));
+    }
 
     public ValueTask<int> ReadToSendAsync(
         ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>

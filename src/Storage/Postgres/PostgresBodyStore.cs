@@ -205,7 +205,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             },
         };
         return await ReadHeadAsync(connection, command, piece, cancellationToken).ConfigureAwait(false)
-            ?? throw Missing(piece.Body);
+            ?? throw DeletedBody.Failure(piece.Body);
     }
 
     /// <summary>Returns the number of bytes read, or null if the query finds no row.</summary>

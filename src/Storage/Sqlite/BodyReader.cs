@@ -96,7 +96,7 @@ internal static class BodyReader
         if (!statement.Step())
         {
             statement.Reset();
-            throw Missing(body);
+            throw DeletedBody.Failure(body);
         }
 
         var octets = statement.Long(0);
@@ -115,7 +115,7 @@ internal static class BodyReader
         if (!statement.Step())
         {
             statement.Reset();
-            return absent ?? throw Missing(body);
+            return absent ?? throw DeletedBody.Failure(body);
         }
 
         var octets = statement.Long(0);

@@ -25,6 +25,11 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         "DELETE FROM indexed_text WHERE body = $1 "
         + "AND mailbox NOT IN (SELECT abs(mailbox) FROM message WHERE body = $1)";
 
+    private const string FindOldNode = "SELECT max(id)::bigint FROM node WHERE wire_version < 4 AND state <> 3";
+
+    /// <summary>Nodes of 0.6 do not report their downloads, and rely on a body being kept for this long.</summary>
+    private static readonly TimeSpan KeptForOldNodes = TimeSpan.FromDays(1);
+
     private bool IsSqlite => bodies.Rows.IsSqlite;
 
     /// <summary>SQLite has a single writer, so mail waits for these transactions.</summary>
@@ -32,7 +37,9 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
 
     public async ValueTask<(bool IsMore, int Deleted)> DeleteUnreferencedAsync(ISqlSession session)
     {
-        var due = await ListDueAsync(session, "unreferenced", options.UnreferencedFor).ConfigureAwait(false);
+        var keptFor = IsSqlite || await session.NumberAsync(FindOldNode).ConfigureAwait(false) is null
+            ? options.UnreferencedFor : KeptForOldNodes;
+        var due = await ListDueAsync(session, "unreferenced", keptFor).ConfigureAwait(false);
         if (due.Length == 0)
         {
             return (false, 0);
@@ -69,8 +76,7 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         var skipped = await session.NumbersAsync(Existing, due.Except(locked).ToArray()).ConfigureAwait(false);
         long[] done = [.. due.Except(free.Except(emptied)).Except(skipped)];
         _ = await session.RunAsync("DELETE FROM unreferenced WHERE body = ANY ($1)", done).ConfigureAwait(false);
-        var messages =
-            await BodyTail.ReleaseAsync(session, emptied, Before(options.UnreferencedFor)).ConfigureAwait(false);
+        var messages = await BodyTail.ReleaseAsync(session, emptied, Before(keptFor)).ConfigureAwait(false);
         if (messages.Length > 0)
         {
             // From now on the message trace is the only record of these bodies.

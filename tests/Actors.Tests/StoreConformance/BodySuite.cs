@@ -273,8 +273,12 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         Time.Move(TimeSpan.FromMinutes(2));
 
         Assert.Equal(1, await Engine.SweepAsync(Store));
-        await Assert.ThrowsAsync<StoreUnavailableException>(
-            async () => await Store.Bodies.ReadAsync(body.Body, 0, new byte[8], CancellationToken.None));
+        foreach (var offset in (long[])[0, 8_999_000])
+        {
+            var failure = await Assert.ThrowsAsync<StoreUnavailableException>(
+                async () => await Store.Bodies.ReadAsync(body.Body, offset, new byte[8], CancellationToken.None));
+            Assert.True(failure.IsBodyDeleted());
+        }
     }
 
     [Fact]
@@ -283,19 +287,34 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         await Store.DeliverAsync(await Store.AddUserAsync("alice"), 1, "large");
         await Store.Directory.RemoveAccountAsync("alice", "example.test", Token);
         await Store.Removed.EraseAccountsAsync("alice", "example.test", Token);
-        Time.Move(TimeSpan.FromMinutes(Store is PostgresMailStore ? 10 : 0));
+        if (Store is PostgresMailStore)
+        {
+            Time.Move(TimeSpan.FromMinutes(8));
+            Assert.Equal(0, await Engine.SweepAsync(Store));
+
+            // A node of 0.6 could still be sending the message.
+            Time.Move(TimeSpan.FromMinutes(2));
+            await Engine.QueryAsync("UPDATE node SET wire_version = 3 RETURNING name");
+            Assert.Equal(0, await Engine.SweepAsync(Store));
+            await Engine.QueryAsync("UPDATE node SET wire_version = 4 RETURNING name");
+        }
 
         Assert.Equal(1, await Engine.SweepAsync(Store));
     }
 
-    [Fact]
-    public async Task A_slow_download_outlives_the_erasure_of_its_user()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_slow_download_outlives_the_erasure_of_its_user(bool isImap)
     {
         var (alice, octets, piece) = (await Store.AddUserAsync("alice"), new byte[400_000], new byte[100_000]);
         new Random(1).NextBytes(octets);
         var body = await StageAsync(octets, 10);
         await Store.CommitAsync(body, StoreSteps.Message(alice, 1, body));
-        Assert.Equal(piece.Length, await ReadMessageAsync(alice, 1, body.Body, piece));
+        Assert.True(isImap
+            ? await Store.Bodies.ReadBeginningsAsync(new BodyBeginning[] { new(body.Body, piece.Length) }, piece, Token)
+                == 1
+            : await ReadMessageAsync(alice, 1, body.Body, piece) == piece.Length);
         await Store.Directory.RemoveAccountAsync("alice", "example.test", Token);
         await Store.Removed.EraseAccountsAsync("alice", "example.test", Token);
 

@@ -11,6 +11,7 @@ namespace MailCluster.Frontend.Tests.Imap;
 internal sealed class StoredMessages : IBodyStore
 {
     private readonly List<byte[]> _bodies = [];
+    private readonly HashSet<BodyId> _removed = [];
 
     /// <summary>The number of read calls.</summary>
     public int Reads { get; private set; }
@@ -36,7 +37,7 @@ internal sealed class StoredMessages : IBodyStore
 
     public string Text(FolderMessage message) => Encoding.Latin1.GetString(_bodies[(int)message.Body.Value - 1]);
 
-    public void Remove(FolderMessage message) => _bodies[(int)message.Body.Value - 1] = [];
+    public void Remove(FolderMessage message) => _removed.Add(message.Body);
 
     public BodyId NextId() => new(1_000_000);
 
@@ -47,6 +48,11 @@ internal sealed class StoredMessages : IBodyStore
         if (body == Lost)
         {
             throw new StoreUnavailableException("It is lost.", new ObjectStoreException(ObjectFault.Missing, ""));
+        }
+
+        if (_removed.Contains(body))
+        {
+            throw DeletedBody.Failure(body.Value);
         }
 
         var octets = _bodies[(int)body.Value - 1];
@@ -66,7 +72,7 @@ internal sealed class StoredMessages : IBodyStore
             var (body, octets) = beginning;
             destination = destination[beginning.Gap..];
             var stored = _bodies[(int)body.Value - 1];
-            if (stored.Length < octets || body == Lost)
+            if (stored.Length < octets || body == Lost || _removed.Contains(body))
             {
                 break;
             }

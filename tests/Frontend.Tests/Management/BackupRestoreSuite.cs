@@ -13,6 +13,7 @@ using MailCluster.Admin.Restores;
 using MailCluster.Admin.SecondFactors;
 using MailCluster.Admin.Users;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
 using MailKit;
 using Xunit;
@@ -65,6 +66,17 @@ public abstract class BackupRestoreSuite(ManagedNode node)
             (await node.DescribeAsync($"lee@{d}", withUids: true))
                 .Where(line => line.StartsWith("INBOX", StringComparison.Ordinal))
             .Select(line => line.Split(':')[^1]).Order());
+    }
+
+    [Fact]
+    public async Task A_message_that_is_erased_during_the_restore_counts_as_missing()
+    {
+        var bodies = node.Running.Node.Store.Bodies;
+        var erased = default(FolderMessage) with { Uid = new(1), Body = bodies.NextId(), Octets = 4 };
+        var present = new PresentMessages(bodies, headOctets: 4);
+        present.Add(Imap.StoredMessages.View(erased));
+
+        Assert.False(await present.TryMatchAsync(0, 4, "mail"u8.ToArray(), FolderId.Inbox, [], Cancelled));
     }
 
     [Fact]
