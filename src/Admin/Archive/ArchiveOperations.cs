@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
@@ -8,7 +9,8 @@ namespace MailCluster.Admin.Archive;
 
 /// <summary>Manages the address that gets a copy of a tenant's incoming and outgoing mail.</summary>
 internal sealed class ArchiveOperations(
-    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets)
+    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets,
+    ClusterUpgrade upgrade)
 {
     private const string What = "The archive address";
 
@@ -23,6 +25,12 @@ internal sealed class ArchiveOperations(
             if (!MailAddressText.TrySplitNew(address, false, out var localPart, out var domain, out var fault))
             {
                 return Refusal.Invalid(What, fault);
+            }
+
+            if (!upgrade.IsComplete)
+            {
+                return Refusal.Conflict(
+                    "The cluster is being upgraded", "Older nodes would not archive their mail. Upgrade all nodes.");
             }
 
             var target = new ArchiveTarget(
