@@ -67,7 +67,7 @@ internal static class RemoteMail
             .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>().AddSingleton<ClientNames>();
         services.AddSingleton(new RouteOptions
         {
-            Routes = RoutesOf(mail, tenants),
+            Routes = RoutesOf(mail, tenants, []),
             OwnNames = ownNames,
             OwnAddresses = [.. OwnAddresses(options)],
             AllowedNetworks = mail.AllowedNetworks,
@@ -181,15 +181,23 @@ internal static class RemoteMail
         return tenants;
     }
 
+    /// <param name="running">
+    /// The logins before a reload. Their tokens are kept unless the OAuth file has changed, because the provider may
+    /// have replaced the file's refresh token.
+    /// </param>
     /// <exception cref="IOException">A password file cannot be read.</exception>
     public static ImmutableArray<Route> RoutesOf(
-        RemoteMailOptions mail, IReadOnlyDictionary<string, TenantId> tenants) =>
-        [.. mail.Routes.Select(route => RouteOf(route, tenants))];
+        RemoteMailOptions mail, IReadOnlyDictionary<string, TenantId> tenants, IEnumerable<RemoteLogin> running)
+    {
+        List<OAuthTokens> kept = [.. running.Select(static login => login.Tokens).OfType<OAuthTokens>()];
+        return [.. mail.Routes.Select(route => RouteOf(route, tenants, kept))];
+    }
 
-    private static Route RouteOf(RemoteRouteOptions route, IReadOnlyDictionary<string, TenantId> tenants)
+    private static Route RouteOf(
+        RemoteRouteOptions route, IReadOnlyDictionary<string, TenantId> tenants, List<OAuthTokens> kept)
     {
         var login = route.User is not { } user ? null
-            : TokensOf(route) is { } tokens ? new RemoteLogin(user, "") { Tokens = tokens }
+            : TokensOf(route) is { } read ? new RemoteLogin(user, "") { Tokens = kept.Find(read.IsSameAs) ?? read }
             : new RemoteLogin(user, PasswordOf(route));
         return new(
             DomainName.ToAscii(route.Domain),

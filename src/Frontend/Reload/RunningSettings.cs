@@ -27,7 +27,7 @@ internal sealed class RunningSettings(
     public async Task ApplyAsync(MailClusterOptions options)
     {
         ImmutableArray<Route> table = RemoteMail.RoutesOf(
-            options.Outbound, await RemoteMail.TenantsAsync(options.Outbound.Routes, tenants));
+            options.Outbound, await RemoteMail.TenantsAsync(options.Outbound.Routes, tenants), routes.Table.Logins);
         edges.Reload(options);
         routes.Table = new(table);
         routed.Names = ManagementServices.RoutedTenantsOf(options);

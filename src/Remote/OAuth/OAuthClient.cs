@@ -31,6 +31,8 @@ internal sealed class OAuthClient
 {
     private const int FileBytesMax = 64 * 1024;
 
+    private readonly string _json;
+
     private OAuthClient(JsonObject file, OAuthService service)
     {
         string? Text(string key) => file[key] is not { } node ? null
@@ -64,7 +66,7 @@ internal sealed class OAuthClient
 
         TokenUri = UriOf("token_uri", tokens ?? throw new OAuthException("Set \"provider\" or \"token_uri\"."));
         DeviceUri = devices is null ? null : UriOf("device_authorization_uri", devices);
-        Scope = scope;
+        (Scope, _json) = (scope, file.ToJsonString());
         Check(service);
     }
 
@@ -119,6 +121,8 @@ internal sealed class OAuthClient
             throw new OAuthException($"{path}: {fault.Message}");
         }
     }
+
+    public bool HasSameFile(OAuthClient other) => _json == other._json;
 
     /// <summary>Returns a JWT by which the service account acts as this user (RFC 7523 §3).</summary>
     public string SignAssertion(string user, DateTimeOffset now)

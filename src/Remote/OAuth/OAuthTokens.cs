@@ -33,6 +33,9 @@ internal sealed class OAuthTokens(OAuthClient client, string user, TimeProvider 
     /// <summary>True for text that SASL can carry as a bearer token.</summary>
     public static bool IsToken(string text) => text.Length > 0 && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
 
+    /// <summary>True if the other instance is for the same user, and its file had the same content.</summary>
+    public bool IsSameAs(OAuthTokens other) => other.IsFor(client, user);
+
     public async Task<string> GetAsync(string? refused, CancellationToken cancellationToken)
     {
         Task<(string Token, DateTimeOffset Renewal)> request;
@@ -71,6 +74,9 @@ internal sealed class OAuthTokens(OAuthClient client, string user, TimeProvider 
             return default;
         }
     }
+
+    private bool IsFor(OAuthClient otherClient, string otherUser) =>
+        user == otherUser && client.HasSameFile(otherClient);
 
     private async Task<(string, DateTimeOffset)> RequestAsync()
     {

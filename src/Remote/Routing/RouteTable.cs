@@ -11,6 +11,9 @@ internal sealed class RouteTable(ImmutableArray<Route> routes)
         .DistinctBy(KeyOf)
         .ToFrozenDictionary(KeyOf);
 
+    public IEnumerable<RemoteLogin> Logins =>
+        _routes.Values.SelectMany(static route => route.Hosts).Select(static host => host.Login).OfType<RemoteLogin>();
+
     /// <returns>Null if no route matches, so that DNS is used.</returns>
     public Route? Find(QueueKey queue)
     {

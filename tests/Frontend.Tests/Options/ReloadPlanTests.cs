@@ -66,6 +66,18 @@ public sealed class ReloadPlanTests
         Assert.Null(ConfigurationLoader.LoadValues(plan.Values, null).Options.Pop3.MaxConnectionsPerUser);
     }
 
+    [Fact]
+    public void Trusted_networks_stay_until_a_restart_while_a_login_limit_changes()
+    {
+        var plan = ReloadPlan.Of(
+            ValuesOf(""" "Accounts": { "TrustedNetworks": ["10.0.0.5"] } """),
+            ValuesOf(""" "Accounts": { "TrustedNetworks": ["10.0.0.6"], "MaxLogonFailuresPerUser": 7 } """));
+
+        Assert.Equal(["Accounts:MaxLogonFailuresPerUser"], plan.Applied);
+        Assert.Equal(["Accounts:TrustedNetworks"], plan.NeedRestart);
+        Assert.Equal("10.0.0.5", plan.Values.ByPath["Accounts:TrustedNetworks:0"]);
+    }
+
     private static IEnumerable<int> HopCounts(ReloadPlan plan) =>
         ConfigurationLoader.LoadValues(plan.Values, null).Options.Smtp.Bindings.Select(binding => binding.MaxHopCount);
 

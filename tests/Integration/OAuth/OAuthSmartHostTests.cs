@@ -44,6 +44,23 @@ public sealed class OAuthSmartHostTests : IDisposable
     }
 
     [Fact]
+    public void A_reload_keeps_a_replaced_refresh_token_and_applies_a_changed_file()
+    {
+        using LineServer host = new(usesTls: false, (input, output) => Serve("XOAUTH2", input, output));
+        using Node node = Node.Start(Settings(host, "\"refresh_token\": \"first\""));
+        Send(node, "a@one.test", () => _received.Count == 1);
+
+        node.Admin("reload");
+        _tokens.RevokeAll();
+        Send(node, "b@two.test", () => _received.Count == 2);
+
+        _workplace.Write("oauth.json", _tokens.ClientFile($"\"client_secret\": \"{TokenServer.Secret}\""));
+        node.Admin("reload");
+        Send(node, "c@three.test", () => _received.Count == 3);
+        Assert.Equal(["refresh_token", "refresh_token", "client_credentials"], _tokens.Grants);
+    }
+
+    [Fact]
     public void A_file_without_credentials_stops_the_start_and_fails_check_config()
     {
         using LineServer host = new(usesTls: false, (_, _) => { });
