@@ -137,16 +137,19 @@ internal sealed class LineLogger(string category, Reloadable<LogOptions> options
         }
     }
 
-    /// <summary>Replaces control characters with spaces, so that client input cannot forge a log line.</summary>
+    /// <summary>
+    /// Replaces control characters and Unicode's line separators with spaces, so that client input cannot forge a log
+    /// line. An address may contain those beyond ASCII.
+    /// </summary>
     private static void AppendOneLine(StringBuilder line, string text)
     {
         var from = line.Length;
         line.Append(text);
-        if (text.AsSpan().ContainsAnyInRange('\0', '\x1F'))
+        if (text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
         {
             for (var index = from; index < line.Length; index++)
             {
-                if (line[index] < ' ')
+                if (char.IsControl(line[index]) || line[index] is '\u2028' or '\u2029')
                 {
                     line[index] = ' ';
                 }

@@ -30,6 +30,12 @@ public sealed class LogTests
         Assert.Single(Written(format, log => log.LogInformation("said {Text}", "HELO\r\n2026 error forged\u001b[2J")));
 
     [Fact]
+    public void Line_breaks_beyond_ascii_become_spaces_in_a_text_line() => Assert.EndsWith(
+        "from=<a b c d ü>",
+        Assert.Single(Written(LogFormat.Text, log => log.LogInformation("from=<{Text}>", "a\u0085b\u2028c\u009Bd ü"))),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void A_text_line_has_time_level_area_and_event()
     {
         var line = Assert.Single(Written(LogFormat.Text, log => log.LogWarning(new EventId(7), "Something")));
