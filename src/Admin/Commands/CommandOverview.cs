@@ -10,7 +10,7 @@ internal static class CommandOverview
         ("Set up and run", ["init", "serve", "doctor", "check-config", "reload", "cluster", "jobs", "certificate"]),
         ("Tenants and users", ["tenant", "domain", "user", "alias", "app-password", "directory", "quota", "search"]),
         ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export", "move"]),
-        ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine"]),
+        ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit"]),
         ("Administrators", ["admin", "token", "second-factor", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key"]),
