@@ -15,10 +15,7 @@ public sealed class SendmailTests : IDisposable
 
     public SendmailTests()
     {
-        _workplace.Write("sendmail.json", $$"""
-            { "Server": "{{_server}}", "Queue": "{{_workplace.File("queue")}}", "Domain": "example.test",
-              "Aliases": { "root": "{{Node.User(1)}}" }, "MaxMessageSize": 4096 } // a comment
-            """);
+        WriteSettings(_server);
         Sendmail(0, "", "-q");
     }
 
@@ -41,6 +38,8 @@ public sealed class SendmailTests : IDisposable
             0, $"EHLO a\r\nDATA\r\nMAIL FROM:<>\r\nRCPT TO:<{Node.User(4)}>\r\nDATA\r\nSubject: bs\r\n\r\n..dot\r\n.\r\n"
                 + $"MAIL FROM:<a>\r\nRCPT TO:<{Node.User(4)}>\r\nDATA\r\nSubject: cut off\r\n", "-bs");
         Sendmail(0, "only a body\n.\nnot this\n", "-F", "Jörg", "-fjoerg", "--", Node.User(5));
+        string output = $"10%\r20%\n{new string('x', 2000)}\n\0\n";
+        Sendmail(0, $"Content-Type: text/plain\nContent-Transfer-Encoding: 8bit\n\n{output}", "-f<>", Node.User(6));
         Assert.Contains("is deferred", Sendmail(75, "", "-q"), StringComparison.Ordinal);
 
         using Node node = StartNode();
@@ -55,7 +54,33 @@ public sealed class SendmailTests : IDisposable
         Assert.Matches("(?s)^220 .*503 .*354 .*250 2.0.0 Queued.*354 .*554 ", dialogue);
         Assert.Matches("(?s)Return-Path: <>.*\r\n\r\n[.]dot\r\n$", mail[3]);
         Assert.Matches("(?s)From: =[?][^\r]* <joerg@example.test>.*\r\n\r\nonly a body\r\n$", mail[4]);
+        Assert.EndsWith(
+            output.Replace("\n", "\r\n", StringComparison.Ordinal), Assert.Single(node.Mailbox(6)).Text,
+            StringComparison.Ordinal);
         Assert.Empty(Sendmail(0, "", "-bp"));
+    }
+
+    [Fact]
+    public void A_wrong_listener_a_stray_file_and_an_unwritable_status_neither_lose_nor_repeat_mail()
+    {
+        using Node node = StartNode();
+        Sendmail(0, "Subject: once\n\nbody\n", "root");
+        string message = Path.GetFileName(Assert.Single(Directory.GetFiles(Incoming)));
+        string status = _workplace.File($"queue/status/{message}.replies");
+        File.CreateSymbolicLink(status, _workplace.Write("private", "not\tfor the service\n"));
+
+        WriteSettings(node.Endpoint("submission"));
+        Assert.Contains("requires a login or TLS", Sendmail(75, "", "-q"), StringComparison.Ordinal);
+        Assert.DoesNotContain("for the service", File.ReadAllText(status), StringComparison.Ordinal);
+
+        // This name has no room for a suffix, and the directory makes each write of a status fail.
+        File.SetLastWriteTimeUtc(_workplace.Write("queue/incoming/" + new string('0', 255), ""), DateTime.UnixEpoch);
+        Directory.CreateDirectory(_workplace.File("queue/status/new"));
+        WriteSettings(_server);
+        Sendmail(0, "", "-q");
+
+        Assert.Single(node.Mailbox(1));
+        Assert.Empty(Directory.GetFiles(Incoming));
     }
 
     [Fact]
@@ -117,15 +142,23 @@ public sealed class SendmailTests : IDisposable
         Sendmail(65, "body\n", "a@b@<c");
         Sendmail(65, new string('x', 5000), "root");
         Assert.Empty(Directory.GetFiles(Incoming));
+        ToolResult locked = Tool.Try(
+            Start("flock", _workplace.File("queue/status"), Programs.MailCluster, "sendmail", "-q"), "");
+        Assert.Equal((75, "Another process is delivering the queue."), (locked.ExitCode, locked.Output.Trim()));
         Directory.Delete(Incoming);
         Sendmail(75, "body\n", "root");
         _workplace.Write("sendmail.json", """{ "Sever": "127.0.0.1:1" }""");
         Assert.Contains("Sever", Sendmail(78, "", "root"), StringComparison.Ordinal);
     }
 
+    private void WriteSettings(IPEndPoint server) => _workplace.Write("sendmail.json", $$"""
+        { "Server": "{{server}}", "Queue": "{{_workplace.File("queue")}}", "Domain": "example.test",
+          "Aliases": { "root": "{{Node.User(1)}}" }, "MaxMessageSize": 4096 } // a comment
+        """);
+
     private Node StartNode()
     {
-        NodeSettings settings = new(_workplace);
+        NodeSettings settings = new(_workplace) { SeedUsers = 6 };
         settings.Gateway["Endpoint"] = _server.ToString();
         return Node.Start(settings);
     }

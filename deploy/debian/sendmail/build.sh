@@ -15,7 +15,8 @@ install -d "$root/usr/bin" "$root/usr/lib" "$root/DEBIAN"
 for link in bin/mailq bin/newaliases lib/sendmail; do
   ln -s ../sbin/sendmail "$root/usr/$link"
 done
-install -m 0755 "$here/postinst" "$here/prerm" "$root/DEBIAN"
+install -m 0755 "$here/postinst" "$here/prerm" "$here/postrm" "$root/DEBIAN"
+echo "interest-noawait /usr/lib/mailcluster" >"$root/DEBIAN/triggers"
 echo /etc/mailcluster/sendmail.json >"$root/DEBIAN/conffiles"
 sed -e "s/@VERSION@/$1/" -e "s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" "$here/control" >"$root/DEBIAN/control"
 dpkg-deb --build --root-owner-group -Zgzip "$root" "$2/mailcluster-sendmail_$1_all.deb"

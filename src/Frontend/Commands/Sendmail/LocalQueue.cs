@@ -14,6 +14,7 @@ namespace MailCluster.Frontend.Commands.Sendmail;
 internal sealed partial class LocalQueue(string root)
 {
     private const string Magic = "MailCluster sendmail 1";
+    private const int CloseOnExec = 0x80000;
     private const UnixFileMode Own = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode Private = Own | UnixFileMode.UserExecute;
 
@@ -37,38 +38,15 @@ internal sealed partial class LocalQueue(string root)
     /// <exception cref="IOException">The file cannot be read at the moment.</exception>
     public static (LocalMessage Message, uint User)? Read(string path, long bytesMax)
     {
-        // O_NONBLOCK for a FIFO, O_NOFOLLOW for a symbolic link, and O_CLOEXEC.
-        var noFollow = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 0x20000
-            : 0x8000;
-        var descriptor = Open([.. Encoding.UTF8.GetBytes(path), 0], 0x800 | noFollow | 0x80000);
-        if (descriptor < 0)
+        if (ReadFile(path, bytesMax) is not var (bytes, user))
         {
-            // ELOOP is a symbolic link, and ENXIO a socket.
-            return Marshal.GetLastPInvokeError() is 40 or 6 ? null
-                : throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+            return null;
         }
 
-        // struct statx has the same layout on all architectures. The flag is AT_EMPTY_PATH.
-        using var file = new SafeFileHandle(descriptor, ownsHandle: true);
-        var facts = new byte[256];
-        if (Statx(descriptor, [0], 0x1000, 0x7FF, facts) != 0)
-        {
-            throw new IOException(Marshal.GetLastPInvokeErrorMessage());
-        }
-
-        var (isRegular, length) = (BitConverter.ToUInt16(facts, 28) >> 12 == 8, BitConverter.ToInt64(facts, 40));
-        if (!isRegular || length > bytesMax)
-        {
-            return isRegular ? throw new IOException("The file is larger than MaxMessageSize allows") : null;
-        }
-
-        using var stream = new FileStream(file, FileAccess.Read);
-        var bytes = new byte[length];
-        stream.ReadExactly(bytes);
         return bytes.AsSpan().IndexOf("\n\n"u8) is > 0 and var end
             && Encoding.UTF8.GetString(bytes, 0, end).Split('\n') is [Magic, ['<', .. var sender, '>'], _, ..] lines
             && lines.Length - 2 <= LocalMessage.RecipientsMax && !lines.Any(static line => line.Any(char.IsControl))
-            ? (new(sender, lines[2..], bytes[(end + 2)..]), BitConverter.ToUInt32(facts, 20)) : null;
+            ? (new(sender, lines[2..], bytes[(end + 2)..]), user) : null;
     }
 
     /// <summary>Creates the missing directories. Only the queue's owner calls it.</summary>
@@ -113,23 +91,46 @@ internal sealed partial class LocalQueue(string root)
         file.Flush(flushToDisk: true);
     }
 
-    /// <summary>Returns null while another process delivers the queue.</summary>
-    public FileStream? TryLock()
+    /// <summary>
+    /// Returns null while another process delivers the queue. The directory is locked, because a lock file that root
+    /// has created could be unreadable for the queue's owner.
+    /// </summary>
+    public SafeFileHandle? TryLock()
     {
-        var path = Path.Combine(Status, "lock");
-        try
+        var descriptor = Open([.. Encoding.UTF8.GetBytes(Status), 0], CloseOnExec);
+        if (descriptor < 0)
         {
-            return new(path, FileMode.OpenOrCreate, FileAccess.Read, FileShare.None);
+            throw new UnauthorizedAccessException($"{Status}: {Marshal.GetLastPInvokeErrorMessage()}");
         }
-        catch (IOException) when (File.Exists(path))
+
+        // The operation is LOCK_EX | LOCK_NB.
+        var directory = new SafeFileHandle(descriptor, ownsHandle: true);
+        if (Flock(descriptor, 2 | 4) == 0)
         {
-            return null;
+            return directory;
         }
+
+        directory.Dispose();
+        return null;
     }
 
-    public Dictionary<string, string> RepliesOf(string path) => !File.Exists(StatusOf(path)) ? []
-        : File.ReadLines(StatusOf(path)).Select(static line => line.Split('\t', 2))
-            .ToDictionary(static cells => cells[0], static cells => cells[^1]);
+    /// <summary>Root calls this too, so it follows no link that the queue's owner has made.</summary>
+    public Dictionary<string, string> RepliesOf(string path)
+    {
+        Dictionary<string, string> replies = [];
+        if (File.Exists(StatusOf(path)) && ReadFile(StatusOf(path), Array.MaxLength) is var (bytes, _))
+        {
+            foreach (var line in Encoding.UTF8.GetString(bytes).Split('\n'))
+            {
+                if (line.Split('\t', 2) is [var recipient, [_, ..] reply])
+                {
+                    replies[recipient] = reply;
+                }
+            }
+        }
+
+        return replies;
+    }
 
     /// <summary>The time of the last attempt, which is in the distant past for a new message.</summary>
     public DateTime TriedAt(string path) => File.GetLastWriteTimeUtc(StatusOf(path));
@@ -138,7 +139,7 @@ internal sealed partial class LocalQueue(string root)
     {
         var partial = Path.Combine(Status, "new");
         File.Delete(partial);
-        using (var file = File.Create(partial))
+        using (var file = new FileStream(partial, FileMode.CreateNew, FileAccess.Write))
         {
             // The queue's owner must be able to read what root has written. The directory is private.
             File.SetUnixFileMode(file.SafeFileHandle, Own | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
@@ -153,8 +154,49 @@ internal sealed partial class LocalQueue(string root)
     public void Remove(string path)
     {
         File.Delete(path);
-        File.Delete(StatusOf(path));
+        if (IsMessage(path))
+        {
+            File.Delete(StatusOf(path));
+        }
     }
+
+    /// <summary>Returns the content and the owner of a regular file, or null for anything else.</summary>
+    private static (byte[] Bytes, uint User)? ReadFile(string path, long bytesMax)
+    {
+        // O_NONBLOCK is for a FIFO, and O_NOFOLLOW for a symbolic link.
+        var noFollow = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 0x20000
+            : 0x8000;
+        var descriptor = Open([.. Encoding.UTF8.GetBytes(path), 0], 0x800 | noFollow | CloseOnExec);
+        if (descriptor < 0)
+        {
+            // ELOOP is a symbolic link, and ENXIO a socket.
+            return Marshal.GetLastPInvokeError() is 40 or 6 ? null
+                : throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+        }
+
+        // struct statx has the same layout on all architectures. The flag is AT_EMPTY_PATH.
+        using var file = new SafeFileHandle(descriptor, ownsHandle: true);
+        var facts = new byte[256];
+        if (Statx(descriptor, [0], 0x1000, 0x7FF, facts) != 0)
+        {
+            throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+        }
+
+        var (isRegular, length) = (BitConverter.ToUInt16(facts, 28) >> 12 == 8, BitConverter.ToInt64(facts, 40));
+        if (!isRegular || length > bytesMax)
+        {
+            return isRegular ? throw new IOException("The file is larger than MaxMessageSize allows") : null;
+        }
+
+        using var stream = new FileStream(file, FileAccess.Read);
+        var bytes = new byte[length];
+        stream.ReadExactly(bytes);
+        return (bytes, BitConverter.ToUInt32(facts, 20));
+    }
+
+    [DllImport("libc", EntryPoint = "flock")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Flock(int descriptor, int operation);
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

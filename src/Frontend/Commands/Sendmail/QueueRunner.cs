@@ -53,25 +53,13 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
             return false;
         }
 
-        using var client = new Client();
+        using var client = new Client { CheckCertificateRevocation = false };
         var (now, isEmpty) = (time.GetUtcNow().UtcDateTime, true);
         try
         {
             foreach (var path in Directory.GetFiles(queue.Refused).Concat(Directory.GetFiles(queue.Incoming).Order()))
             {
-                var isRefused = Path.GetDirectoryName(path) == queue.Refused;
-                if (!LocalQueue.IsMessage(path))
-                {
-                    RemoveIfOld(path, TimeSpan.FromDays(1));
-                }
-                else if (interval is not null && isRefused)
-                {
-                    RemoveIfOld(path, Lifetime);
-                }
-                else if (interval is null || now - queue.TriedAt(path) >= interval)
-                {
-                    isEmpty &= await DeliverAsync(client, path, cancellationToken);
-                }
+                isEmpty &= await VisitAsync(client, path, now, interval, cancellationToken);
             }
 
             await client.DisconnectAsync(quit: true, cancellationToken);
@@ -87,6 +75,35 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
 
     private static string OneLine(string text) =>
         string.Concat(text.Take(500).Select(static c => char.IsControl(c) ? ' ' : c));
+
+    /// <summary>Returns false if the file was tried and is still queued.</summary>
+    private async Task<bool> VisitAsync(
+        Client client, string path, DateTime now, TimeSpan? interval, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!LocalQueue.IsMessage(path))
+            {
+                RemoveIfOld(path, TimeSpan.FromDays(1));
+            }
+            else if (interval is not null && Path.GetDirectoryName(path) == queue.Refused)
+            {
+                RemoveIfOld(path, Lifetime);
+            }
+            else if (interval is null || now - queue.TriedAt(path) >= interval)
+            {
+                return await DeliverAsync(client, path, cancellationToken);
+            }
+
+            return true;
+        }
+        catch (Exception fault) when (fault is FileNotFoundException or UnauthorizedAccessException)
+        {
+            // A user can remove or replace their own file at any time.
+            Log($"{Path.GetFileName(path)} is skipped: {fault.Message}");
+            return false;
+        }
+    }
 
     private async Task<bool> DeliverAsync(Client client, string path, CancellationToken cancellationToken)
     {
@@ -106,10 +123,14 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
                 Log($"{Path.GetFileName(path)}: uid={user} from=<{message.Sender}> to=<{recipient}>: {reply}");
             }
 
-            queue.Save(path, replies);
+            // A delivered message is removed without a write, so that a full disk does not cause it to be sent again.
+            if (!IsDelivered())
+            {
+                queue.Save(path, replies);
+            }
         }
 
-        if (replies.Values.All(static reply => reply == Accepted))
+        if (IsDelivered())
         {
             queue.Remove(path);
             return true;
@@ -120,6 +141,8 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         File.Move(path, target, overwrite: true);
         RemoveIfOld(target, Lifetime);
         return false;
+
+        bool IsDelivered() => message.Recipients.All(one => replies.GetValueOrDefault(one) == Accepted);
     }
 
     /// <summary>A file that cannot be used must not stop the others.</summary>
@@ -182,9 +205,14 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         {
             reply = $"554 The message cannot be sent: {fault.Message}";
         }
-        catch (Exception fault) when (fault is IOException or ProtocolException or TimeoutException)
+        catch (ServiceNotAuthenticatedException refusal)
         {
-            reply = $"451 The connection was lost: {fault.Message}";
+            reply = $"451 {settings.Server} requires a login or TLS. Set Server to a relay listener: {refusal.Message}";
+        }
+        catch (Exception fault) when (fault is not OperationCanceledException)
+        {
+            // One message must not end the service, which would find it again after each restart.
+            reply = $"451 The transfer failed: {fault.Message}";
         }
 
         return recipients.Distinct()

@@ -35,6 +35,7 @@ internal sealed class SendmailSettings
                 ? throw new JsonException("Server must be HOST:PORT.")
                 : Uri.CheckHostName(settings.Domain) != UriHostNameType.Dns
                     ? throw new JsonException("Domain is invalid.")
+                : !Path.IsPathRooted(settings.Queue) ? throw new JsonException("Queue must be an absolute path.")
                 : settings.MaxMessageSize is < 1024 or > 1 << 30
                     ? throw new JsonException("MaxMessageSize must be from 1024 to 1073741824.")
                 : settings;
