@@ -27,7 +27,8 @@ internal sealed class OAuthTokens(OAuthClient client, string user, TimeProvider 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
-    private Task<(string Token, DateTimeOffset Renewal)>? _current;
+    private Task<string>? _request;
+    private (string? Token, DateTimeOffset Renewal) _cached;
     private string? _refreshToken = client.RefreshToken;
 
     /// <summary>True for text that SASL can carry as a bearer token.</summary>
@@ -38,16 +39,20 @@ internal sealed class OAuthTokens(OAuthClient client, string user, TimeProvider 
 
     public async Task<string> GetAsync(string? refused, CancellationToken cancellationToken)
     {
-        Task<(string Token, DateTimeOffset Renewal)> request;
+        Task<string> request;
         lock (_gate)
         {
+            if (_cached.Token is { } token && token != refused && time.GetUtcNow() < _cached.Renewal)
+            {
+                return token;
+            }
+
             // Concurrent callers share one request, so none of them may cancel it.
-            var isUsable = _current is { IsCompleted: false } || (_current is { IsCompletedSuccessfully: true }
-                && _current.Result.Token != refused && time.GetUtcNow() < _current.Result.Renewal);
-            request = isUsable ? _current! : _current = Task.Run(RequestAsync, CancellationToken.None);
+            _cached = default;
+            request = _request ??= Task.Run(RenewAsync, CancellationToken.None);
         }
 
-        return (await request.WaitAsync(cancellationToken).ConfigureAwait(false)).Token;
+        return await request.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private static string? Text(JsonElement answer, string key) =>
@@ -77,6 +82,23 @@ internal sealed class OAuthTokens(OAuthClient client, string user, TimeProvider 
 
     private bool IsFor(OAuthClient otherClient, string otherUser) =>
         user == otherUser && client.HasSameFile(otherClient);
+
+    private async Task<string> RenewAsync()
+    {
+        (string? Token, DateTimeOffset Renewal) issued = default;
+        try
+        {
+            issued = await RequestAsync().ConfigureAwait(false);
+            return issued.Token!;
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                (_cached, _request) = (issued, null);
+            }
+        }
+    }
 
     private async Task<(string, DateTimeOffset)> RequestAsync()
     {

@@ -154,7 +154,8 @@ internal sealed class MessageSender(
         CancellationToken cancellationToken)
     {
         connection.MustReset = transaction.MustReset;
-        connection.IsUsable = !transaction.MustClose && !connection.HasInput && !connection.HasEnded;
+        var isLoggedOut = AccountRefusal.IsLoggedOut(connection, transaction);
+        connection.IsUsable = !transaction.MustClose && !connection.HasInput && !connection.HasEnded && !isLoggedOut;
         if (fault is not null)
         {
             if (transaction.Awaited == ClientWait.DataEnd)
@@ -169,7 +170,8 @@ internal sealed class MessageSender(
             metrics.Failed(fault.Reason);
         }
 
-        var mayRepeat = transaction.WantsReset || (transaction.MustClose && transaction.Awaited < ClientWait.DataEnd);
+        var mayRepeat = isLoggedOut || transaction.WantsReset
+            || (transaction.MustClose && transaction.Awaited < ClientWait.DataEnd);
 
         // A 421 or a lost connection before the reply to MAIL is a failure of the host, not of the message.
         return transaction is { MustClose: true, IsBegun: false }

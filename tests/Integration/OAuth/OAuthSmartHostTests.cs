@@ -99,13 +99,18 @@ public sealed class OAuthSmartHostTests : IDisposable
         return settings;
     }
 
-    /// <summary>Takes one message per connection, so that each message needs a login.</summary>
+    /// <summary>Ends the login after one message, as if the token had expired, but keeps the connection.</summary>
     private void Serve(string mechanism, StreamReader input, StreamWriter output)
     {
         output.WriteLine("220 relay.test");
+        bool isLoggedOut = false;
         while (input.ReadLine() is { } line && line != "QUIT")
         {
-            if (line == $"AUTH {mechanism}")
+            if (isLoggedOut && line != "RSET")
+            {
+                output.WriteLine("530 5.7.57 Client not authenticated to send mail");
+            }
+            else if (line == $"AUTH {mechanism}")
             {
                 output.WriteLine("334 ");
                 if (!_tokens.Accepts(input.ReadLine() ?? ""))
@@ -132,7 +137,7 @@ public sealed class OAuthSmartHostTests : IDisposable
 
                 output.WriteLine("250 2.0.0 Queued");
                 _received.Enqueue(line);
-                return;
+                isLoggedOut = true;
             }
             else
             {

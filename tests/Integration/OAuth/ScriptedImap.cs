@@ -43,13 +43,15 @@ internal sealed class ScriptedImap : IDisposable
             if (Faults.TryPeek(out var fault) && line.Contains(fault.Word, StringComparison.Ordinal))
             {
                 Faults.TryDequeue(out _);
-                output.WriteLine(fault.Reply[0] == '*' ? fault.Reply : $"{words[0]} {fault.Reply}");
                 if (fault.Reply[0] == '*')
                 {
+                    // The client reconnects as soon as it has the reply.
                     _tokens.RevokeAll();
+                    output.WriteLine(fault.Reply);
                     return;
                 }
 
+                output.WriteLine($"{words[0]} {fault.Reply}");
                 continue;
             }
 
