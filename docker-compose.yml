@@ -128,7 +128,7 @@ services:
 
   # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/webmail.md).
   webmail:
-    image: roundcube/roundcubemail:1.6.17-apache
+    image: roundcube/roundcubemail:1.6.19-apache
     profiles: [webmail]
     restart: unless-stopped
     security_opt: ["no-new-privileges:true"]

@@ -67,6 +67,14 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
     }
 
     [Fact]
+    public void Failed_http_logins_from_webmail_do_not_block_its_mail_logins()
+    {
+        Until.True(() => Change("127.0.0.1", 7, "typo", "new").EndsWith("429", StringComparison.Ordinal), "the limit");
+
+        Assert.StartsWith("b OK", LogIn(null, Node.User(8), Node.Password(8)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Xclient_is_only_for_trusted_clients_and_grants_no_relaying()
     {
         using Dialogue other = Dialogue.Smtp(_node.Endpoint("gateway", ipv6: true));
@@ -102,6 +110,25 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         Assert.StartsWith("b NO", LogIn(null, Node.User(4), Node.Password(4)), StringComparison.Ordinal);
         Assert.Matches("(?s)user[.]password.*192[.]0[.]2[.]5|192[.]0[.]2[.]5.*user[.]password",
             _node.Admin("audit", "--json"));
+    }
+
+    [Fact]
+    public void A_password_change_is_refused_for_app_passwords_administrators_and_second_factors()
+    {
+        const string Old = "an old and long password", New = "correct horse battery staple";
+        _node.Admin("tenant", "add", "strict");
+        _node.Admin("domain", "add", "strict.test", "--tenant", "strict");
+        _node.Admin("user", "add", "ann@strict.test", "--password", Old);
+        _node.Admin("admin", "add", "desk@strict.test", "--password", Old);
+        string phone = JsonNode.Parse(_node.Admin("app-password", "add", "ann@strict.test", "phone", "--json"))!
+            ["password"]!.GetValue<string>();
+
+        Assert.EndsWith("403", Change("192.0.2.10", "ann@strict.test", phone, New), StringComparison.Ordinal);
+        Assert.EndsWith("403", Change("192.0.2.11", "desk@strict.test", Old, New), StringComparison.Ordinal);
+        Assert.Equal("204", Change("192.0.2.12", "ann@strict.test", Old, New));
+        _node.Admin("second-factor", "require", "strict");
+        Assert.Matches("needs a second factor.*403$", Change("192.0.2.12", "ann@strict.test", New, Old));
+        Assert.StartsWith("b OK", LogIn(null, "ann@strict.test", phone), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -147,9 +174,12 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         return Enumerable.Range(0, 10).Select(_ => imap.ReadLine()).First(line => line[0] == 'b');
     }
 
+    private string Change(string from, int user, string current, string password) =>
+        Change(from, Node.User(user), current, password);
+
     /// <summary>Returns the answer, followed by its status.</summary>
-    private string Change(string from, int user, string current, string password) => Tool.Run(
+    private string Change(string from, string user, string current, string password) => Tool.Run(
         "curl", "-sk", "--noproxy", "*", "-w", "%{http_code}", "-H", $"X-Forwarded-For: {from}",
-        "--data-urlencode", $"user={Node.User(user)}", "--data-urlencode", $"current={current}",
+        "--data-urlencode", $"user={user}", "--data-urlencode", $"current={current}",
         "--data-urlencode", $"password={password}", $"https://{_node.Endpoint("web")}/console/api/password").Trim();
 }

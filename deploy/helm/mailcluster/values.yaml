@@ -68,7 +68,8 @@ ingress:
 # Roundcube, with filters and password change (docs/webmail.md).
 webmail:
   enabled: false
-  image: roundcube/roundcubemail:1.6.17-apache-nonroot
+  # This tag follows the releases of Roundcube 1.6. Set an exact version to choose when to upgrade.
+  image: roundcube/roundcubemail:1.6.x-apache-nonroot
   # The name for an Ingress, which has the class and annotations of "ingress". If empty, there is only a service.
   host: ""
   tlsSecretName: ""

@@ -34,6 +34,14 @@ public sealed class LogonLimits
         return verdict;
     }
 
+    /// <summary>Ignores the failures of the address, for a client that connects for many users.</summary>
+    internal async ValueTask<LogonVerdict> JudgeNameAsync(LogonName? name, SourceKey source)
+    {
+        var verdict = name is { } known ? await AskAsync(LimitKey.Of(known), source) : LogonVerdict.Free;
+        _metrics.Judged(verdict);
+        return verdict;
+    }
+
     /// <summary>Records a failed login, without waiting.</summary>
     /// <param name="isKnown">
     /// True if the verdict found a recent successful login of this name from this address.

@@ -25,6 +25,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private SourceKey Source => session.Connection.Forwarded is { } address
         ? SourceKey.Of(address.GetAddressBytes()) : session.Connection.Source;
 
+    /// <summary>The users of webmail that does not name their addresses must not share one count.</summary>
+    private bool IsSourceShared => session.Connection is { IsTrusted: true, Forwarded: null };
+
     /// <summary>Answers a SASL mechanism's request. The first request of each attempt may be delayed.</summary>
     public void Ask(SaslStep.Question question, Action<SaslAnswer> then)
     {
@@ -43,13 +46,12 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
         _isTrying = true;
         _name = name is null ? null : _name;
-        session.Ask(_limits.JudgeAsync(_name, Source), verdict =>
+        session.Ask(JudgeAsync(), verdict =>
         {
             if (verdict.Delay > TimeSpan.Zero)
             {
                 // Check again after the delay, because parallel attempts may have reached the limit meanwhile.
-                session.Hold(verdict.Delay, () => session.Ask(
-                    _limits.JudgeAsync(_name, Source), later => Follow(later, question, then)));
+                session.Hold(verdict.Delay, () => session.Ask(JudgeAsync(), later => Follow(later, question, then)));
             }
             else
             {
@@ -69,9 +71,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
         _failures = failures;
         Trace(_why ?? "wrong password");
-
-        // The users of webmail that does not name their addresses must not share one count.
-        _limits.Failed(_name, Source, _isKnown || session.Connection is { IsTrusted: true, Forwarded: null });
+        _limits.Failed(_name, Source, _isKnown || IsSourceShared);
         Forget();
     }
 
@@ -95,6 +95,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
     /// <summary>Disposes of the security context. Call it whenever an exchange ends, however it ends.</summary>
     public void LeaveContext() => _context?.Dispose();
+
+    private ValueTask<LogonVerdict> JudgeAsync() =>
+        IsSourceShared ? _limits.JudgeNameAsync(_name, Source) : _limits.JudgeAsync(_name, Source);
 
     private void Follow(in LogonVerdict verdict, SaslStep.Question question, Action<SaslAnswer> then)
     {
