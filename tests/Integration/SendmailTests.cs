@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Text;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
@@ -45,7 +46,7 @@ public sealed class SendmailTests : IDisposable
         using Node node = StartNode();
         Sendmail(0, "", "-q");
 
-        string[] mail = [.. Enumerable.Range(1, 5).Select(user => Assert.Single(node.Mailbox(user)).Text)];
+        string[] mail = [.. Enumerable.Range(1, 6).Select(user => Assert.Single(node.Mailbox(user)).Text)];
         Assert.True(php.ExitCode == 0, php.Output);
         Assert.Matches("(?s)from uid .*From: [^\r]*root@example.test.*Date: .*\r\n\r\n[.]\r\nafter the dot\r\n$",
             mail[0]);
@@ -54,9 +55,9 @@ public sealed class SendmailTests : IDisposable
         Assert.Matches("(?s)^220 .*503 .*354 .*250 2.0.0 Queued.*354 .*554 ", dialogue);
         Assert.Matches("(?s)Return-Path: <>.*\r\n\r\n[.]dot\r\n$", mail[3]);
         Assert.Matches("(?s)From: =[?][^\r]* <joerg@example.test>.*\r\n\r\nonly a body\r\n$", mail[4]);
-        Assert.EndsWith(
-            output.Replace("\n", "\r\n", StringComparison.Ordinal), Assert.Single(node.Mailbox(6)).Text,
-            StringComparison.Ordinal);
+        Assert.Equal(
+            output.Replace("\n", "\r\n", StringComparison.Ordinal),
+            Encoding.ASCII.GetString(Convert.FromBase64String(mail[5].Split("\r\n\r\n")[1])));
         Assert.Empty(Sendmail(0, "", "-bp"));
     }
 
@@ -71,6 +72,7 @@ public sealed class SendmailTests : IDisposable
 
         WriteSettings(node.Endpoint("submission"));
         Assert.Contains("requires a login or TLS", Sendmail(75, "", "-q"), StringComparison.Ordinal);
+        Assert.Single(Directory.GetFiles(Incoming));
         Assert.DoesNotContain("for the service", File.ReadAllText(status), StringComparison.Ordinal);
 
         // This name has no room for a suffix, and the directory makes each write of a status fail.

@@ -120,8 +120,7 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         _node.Admin("domain", "add", "strict.test", "--tenant", "strict");
         _node.Admin("user", "add", "ann@strict.test", "--password", Old);
         _node.Admin("admin", "add", "desk@strict.test", "--password", Old);
-        string phone = JsonNode.Parse(_node.Admin("app-password", "add", "ann@strict.test", "phone", "--json"))!
-            ["password"]!.GetValue<string>();
+        string phone = _node.Admin("app-password", "add", "ann@strict.test", "phone").Split(" is ")[1].Trim();
 
         Assert.EndsWith("403", Change("192.0.2.10", "ann@strict.test", phone, New), StringComparison.Ordinal);
         Assert.EndsWith("403", Change("192.0.2.11", "desk@strict.test", Old, New), StringComparison.Ordinal);

@@ -176,6 +176,9 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
                 || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
             await client.ConnectAsync(
                 host, port, isLocal ? SecureSocketOptions.None : SecureSocketOptions.StartTls, cancellationToken);
+
+            // With pipelining, a deferred MAIL is followed by 503 for each RCPT, which would look permanent.
+            client.Capabilities &= ~SmtpCapabilities.Pipelining;
         }
     }
 
