@@ -21,7 +21,7 @@ internal static class ConfigurationTemplate
         var port80 = request.AcmeUrl is null ? "// " : "";
         return $$"""
             // Written by "mailcluster init". Every setting is described in configuration.md.
-            // After a change, run "mailcluster doctor" and restart the node.
+            // After a change, run "mailcluster reload". It names the settings that need a restart.
             {
               "MailCluster": {
                 "Node": {
