@@ -75,6 +75,10 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     [JsonIgnore]
     public bool IsInboxOnly { get; set; }
 
+    /// <summary>If true, a message whose POP3 unique-id is taken gets a new one instead of being skipped.</summary>
+    [JsonIgnore]
+    public bool ReplacesTakenIds { get; set; }
+
     /// <summary>Messages that got a new POP3 unique-id, although the old ids were requested.</summary>
     public long WithoutUniqueId { get; set; }
 

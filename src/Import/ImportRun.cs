@@ -199,7 +199,8 @@ internal sealed class ImportRun(
             case UploadOutcome.AlreadyThere:
                 report.AlreadyThere++;
                 break;
-            case UploadOutcome.Refused when folder.Source.IsRemote && message.Origin.UniqueId is not null:
+            case UploadOutcome.Refused when (folder.Source.IsRemote || report.ReplacesTakenIds)
+                && message.Origin.UniqueId is not null:
                 // The id may be taken. It does not identify the message here, so the message is sent without it.
                 _batch[_batch.IndexOf(message)] =
                     message with { Origin = message.Origin with { UniqueId = null }, LacksUniqueId = true };

@@ -78,11 +78,15 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         string report = manual.Run(node, "move run");
         output.WriteLine(report);
         slow.Ask("Subject: late\r\n\r\ntext\r\n.", "250");
+
+        // Once the new mailbox has mail of its own, the late message cannot keep its POP3 unique-id.
+        node.Deliver(Users, "Subject: own\r\n\r\ntext\r\n");
         int finished = CountOf(node);
         Until.True(() => CountOf(node) >= finished + 5, "mail arrives at the new server");
         await stop.CancelAsync();
         await load;
-        output.WriteLine(manual.Run(node, "move run"));
+        string late = manual.Run(node, "move run");
+        output.WriteLine(late);
         manual.AssertDone();
 
         LedgerVerdict verdict = await LedgerCheck.SettleAsync(
@@ -98,22 +102,22 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         mbsync.Run();
         Assert.Equal(3, cached.Length);
         Assert.All(cached, file => Assert.True(File.Exists(file), file));
-        Assert.Equal(["before", "between", "late"], mbsync.Subjects("INBOX"));
+        Assert.Equal(["before", "between", "late", "own"], mbsync.Subjects("INBOX"));
         Assert.Equal(["filed"], mbsync.Subjects("Work"));
         old[1].Admin("move", "cancel", "example.test");
-        Assert.True(Enumerable.Range(1, Users).Sum(user => CompareIds(old[1], node, user)) > Users);
+        Assert.True(Enumerable.Range(1, Users).Sum(user => CompareIds(old[1], node, user, late)) > Users);
     }
 
     /// <summary>Asserts that the messages that a client can have seen on both servers kept their ids.</summary>
+    /// <param name="late">The output of the late pass. On a busy machine, the load has late messages too.</param>
     /// <returns>The number of those messages.</returns>
-    private static int CompareIds(Node old, Node node, int user)
+    private static int CompareIds(Node old, Node node, int user, string late)
     {
         Dictionary<string, (string Uidl, uint Validity, uint Uid)> before = Ids(old), after = Ids(node);
-        string[] both =
-        [
-            .. before.Keys.Intersect(after.Keys)
-                .Where(text => !text.Contains("Subject: late", StringComparison.Ordinal)),
-        ];
+        int lateCount = int.Parse(
+            Imported().Matches(late).Single(match => match.Groups[1].Value == Node.User(user)).Groups[2].Value,
+            CultureInfo.InvariantCulture);
+        string[] both = [.. before.Keys.OrderBy(text => before[text].Uid).SkipLast(lateCount).Intersect(after.Keys)];
         Assert.All(both, text => Assert.Equal(before[text], after[text]));
         return both.Length;
 
@@ -163,4 +167,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
 
     [GeneratedRegex(@"it was closed for ([\d.]+) s")]
     private static partial Regex Closed();
+
+    [GeneratedRegex(@"(\S+): (\d+) messages \(")]
+    private static partial Regex Imported();
 }

@@ -75,7 +75,7 @@ internal sealed class MailboxMove(
 
     private async Task PassAsync(bool isLast, CancellationToken cancellationToken, Action? opened = null)
     {
-        var report = new ImportReport(Address, source.NameOf(Address), DryRun: false);
+        var report = new ImportReport(Address, source.NameOf(Address), DryRun: false) { ReplacesTakenIds = true };
         result.Passes.Add(report);
         using var mailbox = await source.OpenAsync(report, result.State == MoveNames.Moving, cancellationToken);
         var import = new AccountImport(client, time, report)
