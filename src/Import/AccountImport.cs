@@ -38,7 +38,10 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             Path.Exists(report.Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(report.Source))
                 : report.Source);
         var history = new PassHistory(source, listed, await _node.ListMarksAsync(cancellationToken));
-        await history.FindMovesAsync(isWhole && !report.IsInboxOnly, cancellationToken);
+        var unread = folders.Except(listed.Select(static folder => folder.Folder)).ToList();
+        await history.FindMovesAsync(
+            link => report.IsInboxOnly ? !link.HadName(FolderName.Inbox) : unread.Exists(one => link.HadName(one.Name)),
+            cancellationToken);
         var places = new FolderPlaces(_node, report, history, listed);
         await places.ArrangeAsync(folders, here.Folders, cancellationToken);
         var (behind, isChanged) = (0L, false);

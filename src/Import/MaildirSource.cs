@@ -143,6 +143,7 @@ internal sealed class MaildirSource : IMessageSource
         {
             var entry = _entries[index];
             var file = new FileInfo(Path.Combine(_folder, entry.Subdirectory, entry.File));
+            file = file.Exists ? file : new FileInfo(Find(entry));
             var uniqueId = entry.Dovecot is null || _format is null
                 ? null
                 : entry.Dovecot.UniqueId ?? _format.Write(entry.Dovecot, _uids!.UidValidity, entry.Name.Unique);

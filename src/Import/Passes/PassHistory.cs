@@ -67,14 +67,12 @@ internal sealed class PassHistory
     /// Pairs each unknown message with a vanished one of the same identity. A message without a pair is imported, so
     /// both are kept if in doubt.
     /// </summary>
-    /// <param name="isWhole">False if folders were not read. Their messages have not vanished.</param>
+    /// <param name="isUnread">True for a folder that exists but was not read. Its messages have not vanished.</param>
     /// <exception cref="SourceFault">The source no longer answers.</exception>
-    public async Task FindMovesAsync(bool isWhole, CancellationToken cancellationToken)
+    public async Task FindMovesAsync(Func<FolderNote, bool> isUnread, CancellationToken cancellationToken)
     {
-        var read = Links.Where(link => _folders.Any(folder => link.HadName(folder.Folder.Name)))
-            .Select(static link => link.Folder).ToHashSet();
-        var vanished = Vanished().Where(mark => mark.Note!.Identity is not null
-                && (isWhole || read.Contains(mark.Note.Folder)))
+        var unread = Links.Where(isUnread).Select(static link => link.Folder).ToHashSet();
+        var vanished = Vanished().Where(mark => mark.Note!.Identity is not null && !unread.Contains(mark.Note.Folder))
             .OrderBy(static mark => mark.Here?.Uid ?? uint.MaxValue).GroupBy(static mark => mark.Note!.Hint)
             .ToDictionary(static same => same.Key, static same => same.ToList());
         List<(SourceMessage Message, uint UidValidity, string Identity, List<Mark> Candidates)> found = [];

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Import;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -65,6 +66,32 @@ public abstract class PassSuite(ManagedNode node) : IAsyncLifetime
             ["Bills 1: 1=2:Flagged", "INBOX 0: 1=1:Seen, Answered 3=3", "Office 2: 7=4", "Office/Old 3: 1=5"],
             await DescribeAsync());
         Assert.Equal(["Office", "Office/Old"], await SubscribedAsync());
+    }
+
+    [Fact]
+    public async Task A_renamed_folder_is_not_doubled_if_the_listing_of_another_is_incomplete()
+    {
+        Write("", 0);
+        Write(".Work", 2, "7=4");
+        await PassAsync();
+        Directory.Move($"{_root}/.Work", $"{_root}/.Office");
+        Directory.CreateDirectory($"{_root}/.Incomplete/new");
+
+        await PassAsync();
+
+        Assert.Equal(["Office 2: 7=4"], await DescribeAsync());
+    }
+
+    [Fact]
+    public void A_file_that_is_renamed_after_the_listing_keeps_its_size_and_date()
+    {
+        Write("", 0, "1=1");
+        var (source, date) = (new MaildirSource(_root, null), File.GetLastWriteTimeUtc($"{_root}/cur/1.old:2,"));
+        File.Move($"{_root}/cur/1.old:2,", $"{_root}/cur/1.old:2,S");
+
+        var message = source.Read().Single();
+
+        Assert.Equal((Text(1).Length, date), ((int)message.Octets, message.Origin.InternalDate.UtcDateTime));
     }
 
     [Fact]
