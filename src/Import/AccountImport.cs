@@ -47,7 +47,8 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         var (behind, isChanged) = (0L, false);
         foreach (var folder in listed)
         {
-            isChanged |= await CopyAsync(folder, history, done => progress(behind + done), cancellationToken);
+            isChanged |= await CopyAsync(
+                folder, history, here.IsInUse, done => progress(behind + done), cancellationToken);
             progress(behind += folder.Source.Total);
         }
 
@@ -126,9 +127,10 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
 
     /// <returns>True if anything was written.</returns>
     private async Task<bool> CopyAsync(
-        ListedFolder folder, PassHistory history, Action<long> progress, CancellationToken cancellationToken)
+        ListedFolder folder, PassHistory history, bool isInUse, Action<long> progress,
+        CancellationToken cancellationToken)
     {
-        var differences = new FolderDifferences(folder, folder.Target, history);
+        var differences = new FolderDifferences(folder, folder.Target, history, isInUse);
         var (imported, skipped) = (report.Imported, report.SkippedCount);
         var moves = differences.Arrivals.Count(static arrival => arrival.Moved is not null);
         report.AlreadyThere += folder.Messages.Count - differences.Arrivals.Count + moves;

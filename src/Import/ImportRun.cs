@@ -156,7 +156,9 @@ internal sealed class ImportRun(
 
     private string NoteOf(SourceMessage message, string? identity) => new MessageNote(
         sourceId, Target, MessageNote.FlagsOf(message), MessageNote.HintOf(folder.Source, message), identity)
-        .ToString();
+    {
+        IsUnnumbered = folder.Folder.IsInbox && message is { Uid: 0, Origin.UniqueId: null },
+    }.ToString();
 
     private async Task SendAsync(IMessageSource source, CancellationToken cancellationToken)
     {

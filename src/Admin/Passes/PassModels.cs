@@ -18,7 +18,8 @@ internal sealed record PassFolder(
 
 internal sealed record PassFolders(
     IReadOnlyList<PassFolder> Folders,
-    [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished);
+    [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished,
+    [property: Description("The user has finished a move, or has logged in here")] bool IsInUse);
 
 internal sealed record MarkedMessage(
     int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords);

@@ -14,7 +14,8 @@ namespace MailCluster.Admin.Passes;
 /// decides what to change. Like uploads, this is only for the host.
 /// </summary>
 internal sealed class PassOperations(
-    CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, AuditLog auditLog)
+    CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, MoveStore moveStore,
+    AuditLog auditLog)
 {
     public const int ChangesMax = 1000;
 
@@ -38,7 +39,9 @@ internal sealed class PassOperations(
                     row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, row.UidNext.Value,
                     subscribed.Contains(row.Name), row.RecentFrom.Value == 0, row.Counts!.Messages,
                     row.Counts.Octets))],
-                IsMoveFinished(user));
+                IsMoveFinished(user),
+                IsMoveFinished(user)
+                    || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty);
         });
 
     public Task<Outcome<MarkPage>> ListMarksAsync(

@@ -7,15 +7,18 @@ namespace MailCluster.Import.Passes;
 internal sealed class FolderDifferences
 {
     /// <param name="target">The folder here, or null in a dry run if it does not exist yet.</param>
-    public FolderDifferences(ListedFolder folder, PassFolder? target, PassHistory history)
+    /// <param name="isInUse">True if a POP3 client may know the ids here, so that they must stay.</param>
+    public FolderDifferences(ListedFolder folder, PassFolder? target, PassHistory history, bool isInUse)
     {
         foreach (var message in folder.Messages)
         {
             var known = history.Find(message);
             if (known is { Note.Identity: not null, Unchanged: { } returned } && target is not null
-                && (returned.Folder != target.Number || CanTakeUid(message)))
+                && (returned.Folder != target.Number || CanTakeUid(message)
+                    || (known.Note.IsUnnumbered && message.Origin.UniqueId is not null && !isInUse)))
             {
-                // The file has its old path again. A move needs two keys, so the mark gets a temporary one.
+                // The file has its old path again, or has got its POP3 unique-id, which only a move can set.
+                // A move needs two keys, so the mark gets a temporary one.
                 var parked = known with { Key = $"{known.Key}~" };
                 Updates.Add((new(parked.Key, known.Note.ToString(), known.Key), null));
                 Arrivals.Add((message, parked));

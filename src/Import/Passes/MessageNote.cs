@@ -13,10 +13,14 @@ namespace MailCluster.Import.Passes;
 /// <param name="Identity">See <see cref="IMessageSource.IdentityOf"/>.</param>
 internal sealed record MessageNote(string Source, int Folder, string Flags, string Hint, string? Identity)
 {
+    /// <summary>True for a message in the inbox that Dovecot had not yet given a UID and a POP3 unique-id.</summary>
+    public bool IsUnnumbered { get; init; }
+
     public static MessageNote? Parse(string? text) =>
-        text?.Split(' ') is ["m", var source, var number, var flags, var hint, var identity]
+        text?.Split(' ') is ["m", var source, var number, var flags, var hint, var identity, .. var more]
         && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var folder)
-            ? new(source, folder, flags, hint, identity == "-" ? null : identity) : null;
+            ? new(source, folder, flags, hint, identity == "-" ? null : identity) { IsUnnumbered = more is ["u"] }
+            : null;
 
     public static string FlagsOf(SourceMessage message) =>
         FlagsOf(UploadHeaders.Write(message.Origin.Flags), message.Keywords);
@@ -27,7 +31,8 @@ internal sealed record MessageNote(string Source, int Folder, string Flags, stri
     public static string HintOf(IMessageSource source, SourceMessage message) => SourceKey.Short(
         Invariant($"{message.Octets} {(source.IsRemote ? message.Origin.InternalDate.ToUnixTimeSeconds() : 0)}"));
 
-    public override string ToString() => Invariant($"m {Source} {Folder} {Flags} {Hint} {Identity ?? "-"}");
+    public override string ToString() =>
+        Invariant($"m {Source} {Folder} {Flags} {Hint} {Identity ?? "-"}{(IsUnnumbered ? " u" : "")}");
 
     private static string FlagsOf(string flags, IEnumerable<string> keywords) => SourceKey.Short(
         $"{flags}\n{string.Join(' ', keywords.Select(static name => name.ToUpperInvariant()).Distinct().Order(StringComparer.Ordinal))}");

@@ -166,6 +166,31 @@ public abstract class PassSuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Mail_that_Dovecot_indexes_after_a_pass_gets_its_POP3_id_unless_the_user_works_here()
+    {
+        Write("", 0, "1=1");
+        File.WriteAllText($"{_root}/new/2.old", Text(2));
+        await node.OkAsync($"move start {_user}");
+        await PassAsync("--uidl-from", "dovecot");
+        File.Delete($"{_root}/new/2.old");
+        Write("", 0, "1=1", "2=2", "3=3");
+        File.WriteAllText($"{_root}/new/4.old", Text(4));
+
+        await PassAsync("--uidl-from", "dovecot");
+
+        Assert.Equal(["INBOX 0: 1=1 2=2 3=3 own=4"], await DescribeAsync());
+        Assert.Equal(0, Count(await PassAsync("--uidl-from", "dovecot"), "moved"));
+        await node.OkAsync($"move finish {_user}");
+        File.AppendAllText($"{_root}/dovecot-uidlist", "4 :4.old\n");
+        await PassAsync("--uidl-from", "dovecot");
+        Assert.Equal(
+            Enumerable.Range(1, 3).Select(static uid => Invariant($"{uid:x8}{Validity:x8}")),
+            await node.SqlAsync(
+                "SELECT foreign_unique_id FROM message WHERE mailbox = $1 AND foreign_unique_id LIKE '0%' ORDER BY uid",
+                _mailbox.Value));
+    }
+
+    [Fact]
     public async Task An_empty_folder_keeps_its_UIDVALIDITY_and_UIDNEXT()
     {
         Write("", 0);
