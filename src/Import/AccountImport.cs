@@ -16,6 +16,9 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     /// <summary>Set if the pass is to find the deletions at the source, for <see cref="Deletions"/>.</summary>
     public bool IsMirror { get; init; }
 
+    /// <summary>False if the pass may have missed messages of the source.</summary>
+    public bool IsWhole { get; private set; }
+
     /// <summary>What a mirror has to delete after the pass. Null if the source's listing was not complete.</summary>
     public MirrorDeletions? Deletions { get; private set; }
 
@@ -33,7 +36,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
 
         var listed = await ListAsync(folders, report, cancellationToken);
-        var isWhole = listed.Count == folders.Count && listed.TrueForAll(static folder => folder.Source.IsComplete);
+        IsWhole = listed.Count == folders.Count && listed.TrueForAll(static folder => folder.Source.IsComplete);
         var source = SourceKey.Short(
             Path.Exists(report.Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(report.Source))
                 : report.Source);
@@ -59,7 +62,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
 
         Count(listed, after);
-        Deletions = IsMirror && isWhole ? new MirrorDeletions(_node, report, history, listed, after) : null;
+        Deletions = IsMirror && IsWhole ? new MirrorDeletions(_node, report, history, listed, after) : null;
     }
 
     /// <summary>Performs a dry run without a node: reads the sources and counts their messages.</summary>

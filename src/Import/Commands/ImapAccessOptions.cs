@@ -49,6 +49,16 @@ internal sealed class ImapAccessOptions
     public bool UsesOAuth(ParseResult arguments) =>
         (arguments.GetValue(_oauthFile) ?? arguments.GetValue(_tokenCommand)) is not null;
 
+    /// <exception cref="CommandException">OAuth is used together with one of these options.</exception>
+    public void RequirePassword(ParseResult arguments, params Option<string?>[] options)
+    {
+        if (UsesOAuth(arguments) && Array.Find(options, option => arguments.GetValue(option) is not null) is { } given)
+        {
+            throw new CommandException(
+                ExitCode.Usage, $"{given.Name} needs a password, and cannot be used with OAuth.");
+        }
+    }
+
     /// <exception cref="CommandException">An option or the OAuth file is invalid.</exception>
     public ImapAccount Open(ParseResult arguments, ImapServer server, string user, string password) =>
         new(server, user, password, TimeProvider.System)

@@ -88,11 +88,10 @@ internal sealed class ImportImapCommand
         var from = arguments.GetRequiredValue(_from);
         var server = ImapServer.Parse(from, !arguments.GetValue(_insecure))
             ?? throw new CommandException(ExitCode.Usage, $"--from: {from} is neither HOST nor HOST:PORT.");
-        if (SieveServerOf(arguments) is not null && _access.UsesOAuth(arguments))
-        {
-            throw new CommandException(ExitCode.Usage, "--sieve-from needs a password, and cannot be used with OAuth.");
-        }
+        _access.RequirePassword(arguments, _pop3From, _sieveFrom);
 
+        // A mistyped address is reported before any mail is copied.
+        _ = (Pop3ServerOf(arguments), SieveServerOf(arguments));
         using var client = _common.Target.Connect(arguments);
         if (_common.MailboxOf(arguments) is { } mailbox)
         {

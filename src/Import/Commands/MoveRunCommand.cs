@@ -15,6 +15,9 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
     private const string PasswordVariable = "MAILCLUSTER_IMPORT_PASSWORD";
     private const int ParallelMax = 32;
 
+    /// <summary>A node runs eight exports at a time. Two are left for others.</summary>
+    private const int ClusterParallelMax = 6;
+
     private readonly Option<string?> _maildir = new("--maildir")
     {
         Description = "The path of the Maildirs, with %u for the address, %n for its name and %d for its domain",
@@ -101,16 +104,19 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
             _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure, _cluster,
             _token, _export, _parallel, _mirror, _yes, _finish, _late,
         };
+        var access = new ImapAccessOptions(terminal, command);
         var (selection, json) = (new MoveSelection(command), JsonOption.ForArray(terminal));
         command.Add(json);
         command.SetExamples(
             "move run --tenant 'Example Ltd' --maildir /var/vmail/%d/%n/Maildir",
-            "move run example.test --imap old.example.test --login '%u*admin' --password-file master --mirror");
+            "move run example.test --imap old.example.test --login '%u*admin' --password-file master --mirror",
+            "move run example.test --imap outlook.office365.com --oauth-file microsoft.json");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            Check(arguments);
+            Check(arguments, access);
             using var other = ConnectToCluster(arguments);
-            var source = SourceOf(client, other, arguments);
+            var source = arguments.GetValue(_imap) is null
+                ? FilesOf(client, other, arguments) : ImapOf(client, access, arguments);
             MovedMailbox[] mailboxes =
             [
                 .. (await selection.FindAsync(client, arguments, cancellationToken))
@@ -160,11 +166,17 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         }
     }
 
-    private void Check(ParseResult arguments)
+    private void Check(ParseResult arguments, ImapAccessOptions access)
     {
+        access.RequirePassword(arguments, _pop3From, _sieveFrom);
+        var parallelMax = arguments.GetValue(_cluster) is null ? ParallelMax : ClusterParallelMax;
         var problem = new[] { _maildir, _imap, _cluster }.Count(option => arguments.GetValue(option) is not null) != 1
                 ? "Give one of: --maildir, --imap, --cluster."
-            : arguments.GetValue(_parallel) is < 1 or > ParallelMax ? $"--parallel: use 1 to {ParallelMax}."
+            : arguments.GetValue(_imap) is null && (access.UsesOAuth(arguments)
+                || Array.Exists([_list, _passwordFile, _pop3From, _sieveFrom], one => arguments.GetValue(one) != null))
+                ? "--list, --password-file, --pop3-from, --sieve-from and OAuth are used only with --imap."
+            : arguments.GetValue(_parallel) is var parallel && (parallel < 1 || parallel > parallelMax)
+                ? Invariant($"--parallel: use 1 to {parallelMax}.")
             : !AddressPattern.IsValid(arguments.GetValue(_maildir) ?? arguments.GetRequiredValue(_login))
                 ? "--maildir and --login need %u or %n. They may also contain %d and %%, but no other variable."
             : new[] { _cluster, _token, _export }.Count(option => arguments.GetValue(option) is not null) is 1 or 2
@@ -183,7 +195,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
                 : throw new CommandException(ExitCode.NotAllowed, "--cluster-token-file does not hold an admin token."))
             : throw new CommandException(ExitCode.Usage, $"--cluster: {url} is not an http or https address.");
 
-    private IMoveSource SourceOf(AdminClient client, AdminClient? other, ParseResult arguments)
+    private IMoveSource FilesOf(AdminClient client, AdminClient? other, ParseResult arguments)
     {
         if (other is not null)
         {
@@ -194,19 +206,23 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
                 : throw new CommandException(ExitCode.NoInput, $"{export} is not a whole export.");
         }
 
-        return arguments.GetValue(_maildir) is not { } pattern ? ImapOf(client, arguments) : new MaildirMoveSource(
-            client, pattern, UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
+        return new MaildirMoveSource(
+            client, arguments.GetValue(_maildir)!,
+            UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
                 ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}."));
     }
 
-    private ImapMoveSource ImapOf(AdminClient client, ParseResult arguments)
+    private ImapMoveSource ImapOf(AdminClient client, ImapAccessOptions access, ParseResult arguments)
     {
         var server = ServerOf(_imap, 993)!;
         var listed = (arguments.GetValue(_list) is { } list ? Read(list, ImapAccountList.Read) : [])
             .ToLookup(static user => user.Mailbox, StringComparer.OrdinalIgnoreCase);
-        var shared = arguments.GetValue(_passwordFile) is { } file
+
+        // This connects to nothing. It reports a wrong option or OAuth file once, and not for each mailbox.
+        access.Open(arguments, server, "", "").Dispose();
+        var shared = access.UsesOAuth(arguments) ? "" : arguments.GetValue(_passwordFile) is { } file
             ? Read(file, static text => text.Split('\n')[0].TrimEnd('\r')) : EnvironmentText.Password(PasswordVariable);
-        return new(client, server, LoginOf, (user, password) => new(server, user, password, TimeProvider.System))
+        return new(client, server, LoginOf, (user, password) => access.Open(arguments, server, user, password))
         {
             Pop3 = ServerOf(_pop3From, Pop3UniqueIds.Port),
             Sieve = ServerOf(_sieveFrom, ManageSieveSource.Port),

@@ -16,6 +16,14 @@ internal sealed class GmailLabels
 
     private readonly Dictionary<ulong, (string Path, string[] Keywords)> _messages = [];
     private readonly Dictionary<string, int> _counts = [];
+    private readonly HashSet<ulong> _listed = [];
+    private bool _hasAllMail;
+
+    /// <summary>
+    /// False if a message may be in no folder's listing: it has lost its label since the folders were read, or All Mail
+    /// is hidden. It is known after all folders have been listed.
+    /// </summary>
+    public bool IsComplete => _hasAllMail && _listed.Count == _messages.Count;
 
     /// <summary>
     /// Reads which messages each folder has. The labels alone would not show which folders are hidden.
@@ -35,6 +43,7 @@ internal sealed class GmailLabels
                         0, -1, new FetchRequest(MessageSummaryItems.GMailMessageId), cancellationToken),
                     cancellationToken);
                 labels.Add(path, (attributes & Builtin) == 0 ? [KeywordOf(path)] : [], messages);
+                labels._hasAllMail |= attributes.HasFlag(FolderAttributes.All);
             }
             catch (FolderFault)
             {
@@ -64,6 +73,10 @@ internal sealed class GmailLabels
     /// </summary>
     public bool Belongs(IMessageSummary message, string path) => message.GMailMessageId is not { } id
         || _messages.TryAdd(id, (path, [])) || _messages[id].Path == path;
+
+    /// <summary>Records the messages that a folder imports.</summary>
+    public void MarkListed(IEnumerable<IMessageSummary> messages) => _listed.UnionWith(
+        messages.Select(static message => message.GMailMessageId).OfType<ulong>().Where(_messages.ContainsKey));
 
     public IEnumerable<string> KeywordsOf(IMessageSummary message) =>
         message.GMailMessageId is { } id && _messages.TryGetValue(id, out var found) ? found.Keywords : [];

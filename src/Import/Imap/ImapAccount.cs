@@ -69,7 +69,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                 : GmailLabels.NameOf(folder.Name, folder.Attributes, listed.Select(static other => other.Name));
             var labels = CopiesLabels && !folder.Attributes.HasFlag(FolderAttributes.All) ? null : gmail;
             var (declared, count) = (UseOf(folder.Attributes), labels?.CountOf(folder.Path) ?? folder.Count);
-            var messages = new ImapFolderSource(this, folder.Path, count) { Labels = labels };
+            var messages = new ImapFolderSource(this, folder.Path, count) { Labels = labels, Gmail = gmail };
             return (
                 new SourceFolder(name, declared ?? SourceFolder.UseOf(name), folder.IsSubscribed, messages),
                 declared is not null, count > 0);

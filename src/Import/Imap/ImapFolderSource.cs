@@ -27,9 +27,13 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     private readonly Dictionary<uint, FetchedMessage> _fetched = [];
     private IReadOnlyList<IMessageSummary> _messages = [];
     private uint _uidValidity;
+    private bool _isListed;
 
     /// <summary>On Gmail, selects the messages that belong to this folder.</summary>
     public GmailLabels? Labels { get; init; }
+
+    /// <summary>On Gmail, this is also set for a folder that copies all its messages.</summary>
+    public GmailLabels? Gmail { get; init; }
 
     public long Total => count;
 
@@ -40,7 +44,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     public uint UidNext { get; private set; } = 1;
 
-    public bool IsComplete { get; private set; }
+    public bool IsComplete => _isListed && Gmail?.IsComplete != false;
 
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
@@ -50,7 +54,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     public async Task OpenAsync(CancellationToken cancellationToken)
     {
-        var items = Labels is null ? Items : Items | MessageSummaryItems.GMailMessageId;
+        var items = Gmail is null ? Items : Items | MessageSummaryItems.GMailMessageId;
         var (opened, before, messages) = await account.ReadAsync(
             path,
             async folder => (folder, folder.Count, folder.Count == 0 ? []
@@ -61,7 +65,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             .DistinctBy(static message => message.UniqueId.Id).OrderBy(static message => message.UniqueId.Id)];
         UidValidity = _messages.Count > 0 && _messages[^1].UniqueId.Id > ForeignUid.Most ? 0 : _uidValidity;
         UidNext = opened.UidNext is { Id: > 0 and <= ForeignUid.Most } next ? next.Id : 1;
-        IsComplete = messages.Count(static message => message.UniqueId.Id > 0) >= Math.Min(before, opened.Count);
+        Gmail?.MarkListed(_messages);
+        _isListed = messages.Count(static message => message.UniqueId.Id > 0) >= Math.Min(before, opened.Count);
         Warnings = [.. SourceFolder.NameWarnings(path.Split(opened.DirectorySeparator)), .. ListingWarnings(before)];
     }
 
@@ -179,7 +184,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     private IEnumerable<string> ListingWarnings(int announced)
     {
-        if (!IsComplete)
+        if (!_isListed)
         {
             yield return $"the old server announced {announced} messages but listed {_messages.Count}.";
         }

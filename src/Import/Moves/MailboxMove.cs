@@ -13,6 +13,8 @@ internal sealed record MovePlan(bool Finishes, bool Mirrors, bool AllowsLargeDel
 internal sealed class MailboxMove(
     AdminClient client, IMoveSource source, MovePlan plan, MovedMailbox result, Action progress, TimeProvider time)
 {
+    private const string Incomplete = "A folder could not be read completely, or changed while it was listed.";
+
     private string Address => result.Mailbox;
 
     /// <summary>A failure is recorded in the result, so that the other mailboxes go on.</summary>
@@ -89,6 +91,10 @@ internal sealed class MailboxMove(
         {
             await MirrorAsync(import.Deletions, report, cancellationToken);
         }
+        else if (isLast && !import.IsWhole)
+        {
+            report.Skip("the end of the move", Incomplete);
+        }
 
         var here = await MoveCommand.GetAsync(client, Address, cancellationToken);
         try
@@ -115,7 +121,7 @@ internal sealed class MailboxMove(
     {
         if (deletions is null)
         {
-            report.Skip("the deletions", "A folder could not be read completely, or changed while it was listed.");
+            report.Skip("the deletions", Incomplete);
         }
         else if (deletions.IsLarge && !plan.AllowsLargeDeletions && !source.CanClose)
         {

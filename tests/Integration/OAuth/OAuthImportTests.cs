@@ -116,6 +116,45 @@ public sealed class OAuthImportTests(ImportNode node) : IClassFixture<ImportNode
     }
 
     [Fact]
+    public void A_move_from_gmail_follows_labels_and_loses_no_message_that_is_archived_during_a_pass()
+    {
+        using ScriptedImap old = Gmail();
+        string user = _tokens.User = Node.User(10);
+        string file = File($"\"client_secret\": \"{TokenServer.Secret}\"");
+        node.Running.Admin("move", "hold", user);
+        string[] pop3 = ["--pop3-from", old.Endpoint.ToString()];
+        Assert.Contains("--pop3-from needs a password", Run(64, pop3), StringComparison.Ordinal);
+        Import(old.Endpoint, 10, 64, ["--oauth-file", file, .. pop3]);
+        Run(0);
+
+        old.AtAllMail = () => old.Folders["Work"] = ("", [1, 2, 3]);
+        Assert.Contains("Skipped the deletions", Run(1, "--mirror", "--yes"), StringComparison.Ordinal);
+        old.Folders.Remove("[Gmail]/All Mail");
+        Assert.Contains("Skipped the deletions", Run(1, "--mirror", "--yes"), StringComparison.Ordinal);
+        old.Folders["[Gmail]/All Mail"] = ("\\All", [1, 2, 3, 4, 6]);
+        old.Folders["INBOX"] = ("", [1, 6]);
+        old.AtAllMail = () => old.Folders["INBOX"] = ("", []);
+        Assert.Contains("Skipped the end of the move", Run(1, "--finish"), StringComparison.Ordinal);
+        Run(0, "--finish", "--mirror");
+
+        Assert.Equal(
+            ["Archive: 4", "Archive: 6", "B\u00fcro 2: 1 Work", "B\u00fcro 2: 3 Work", "Sent Mail: 2 Work"],
+            Contents(10));
+        Assert.Equal([1, 2, 3, 4, 5, 6], old.Downloads.Order());
+
+        string Run(int exitCode, params string[] options)
+        {
+            ToolResult result = Tool.Try(Programs.MailCluster, null,
+            [
+                "move", "run", user, "--imap", old.Endpoint.ToString(), "--insecure", "--oauth-file", file, .. options,
+                "--config", node.Running.Configuration, "--url", node.Running.Http.ToString(),
+            ]);
+            Assert.True(result.ExitCode == exitCode, $"exit code {result.ExitCode}\n{result.Output}");
+            return result.Output;
+        }
+    }
+
+    [Fact]
     public void An_import_that_stopped_at_a_daily_limit_resumes()
     {
         using ScriptedImap old = Gmail();

@@ -24,6 +24,9 @@ internal sealed class ScriptedImap : IDisposable
 
     public ConcurrentQueue<int> Downloads { get; } = [];
 
+    /// <summary>Runs once, when All Mail is next opened. That is after the other labels were read.</summary>
+    public Action? AtAllMail { get; set; }
+
     public void Dispose() => _server.Dispose();
 
     private static bool IsIn(string set, int number) => set.Split(',').Select(range => range.Split(':'))
@@ -74,6 +77,12 @@ internal sealed class ScriptedImap : IDisposable
                     break;
                 case "EXAMINE":
                     selected = Folders[name!].Messages;
+                    if (Folders[name!].Attributes == "\\All")
+                    {
+                        AtAllMail?.Invoke();
+                        AtAllMail = null;
+                    }
+
                     output.WriteLine($"* {selected.Length} EXISTS\r\n* OK [UIDVALIDITY 7] ok\r\n* OK [UIDNEXT 100] ok");
                     result = "OK [READ-ONLY] done";
                     break;
@@ -111,6 +120,11 @@ internal sealed class ScriptedImap : IDisposable
             {
                 Downloads.Enqueue(number);
                 items = $"BODY[] {{{text.Length}}}\r\n{text}";
+            }
+            else if (command.Contains("BODY.PEEK[HEADER]", StringComparison.Ordinal))
+            {
+                string header = text[..^"body\r\n".Length];
+                items = $"BODY[HEADER] {{{header.Length}}}\r\n{header}";
             }
 
             output.WriteLine($"* {index + 1} FETCH (UID {number} {items})");
