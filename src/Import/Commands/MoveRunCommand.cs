@@ -85,6 +85,11 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
 
     private readonly Option<bool> _yes = new("--yes") { Description = "Lets --mirror delete large parts of mailboxes" };
 
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Counts the changes of a pass, without making any in the mailboxes",
+    };
+
     private readonly Option<bool> _finish = new("--finish")
     {
         Description = "Runs the last pass, and finishes the move of each mailbox that is complete",
@@ -102,7 +107,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         var command = new Command("run", "Imports the mail of many users, and compares each folder with its source")
         {
             _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure, _cluster,
-            _token, _export, _parallel, _mirror, _yes, _finish, _late,
+            _token, _export, _parallel, _mirror, _yes, _dryRun, _finish, _late,
         };
         var access = new ImapAccessOptions(terminal, command);
         var (selection, json) = (new MoveSelection(command), JsonOption.ForArray(terminal));
@@ -143,7 +148,9 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         AdminClient client, IMoveSource source, MovedMailbox[] mailboxes, ParseResult arguments, bool isJson,
         CancellationToken cancellationToken)
     {
-        var plan = new MovePlan(arguments.GetValue(_finish), arguments.GetValue(_mirror), arguments.GetValue(_yes));
+        var plan = new MovePlan(
+            arguments.GetValue(_finish), arguments.GetValue(_mirror), arguments.GetValue(_yes),
+            arguments.GetValue(_dryRun));
         var screen = new MoveScreen(terminal, mailboxes, isJson, TimeProvider.System);
         var options = new ParallelOptions
         {
@@ -169,11 +176,12 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
     private void Check(ParseResult arguments, ImapAccessOptions access)
     {
         access.RequirePassword(arguments, _pop3From, _sieveFrom);
+        Option<string?>[] imapOptions = [_list, _passwordFile, _pop3From, _sieveFrom];
         var parallelMax = arguments.GetValue(_cluster) is null ? ParallelMax : ClusterParallelMax;
         var problem = new[] { _maildir, _imap, _cluster }.Count(option => arguments.GetValue(option) is not null) != 1
                 ? "Give one of: --maildir, --imap, --cluster."
             : arguments.GetValue(_imap) is null && (access.UsesOAuth(arguments)
-                || Array.Exists([_list, _passwordFile, _pop3From, _sieveFrom], one => arguments.GetValue(one) != null))
+                || Array.Exists(imapOptions, option => arguments.GetValue(option) is not null))
                 ? "--list, --password-file, --pop3-from, --sieve-from and OAuth are used only with --imap."
             : arguments.GetValue(_parallel) is var parallel && (parallel < 1 || parallel > parallelMax)
                 ? Invariant($"--parallel: use 1 to {parallelMax}.")
@@ -181,6 +189,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
                 ? "--maildir and --login need %u or %n. They may also contain %d and %%, but no other variable."
             : new[] { _cluster, _token, _export }.Count(option => arguments.GetValue(option) is not null) is 1 or 2
                 ? "--cluster, --cluster-token-file and --export are used together."
+            : arguments.GetValue(_dryRun) && arguments.GetValue(_finish) ? "Give either --dry-run or --finish."
             : null;
         if (problem is not null)
         {

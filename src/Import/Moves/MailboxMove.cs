@@ -6,7 +6,7 @@ namespace MailCluster.Import.Moves;
 
 /// <param name="Finishes">Makes this the last pass, and opens the mailbox if nothing is missing.</param>
 /// <param name="Mirrors">Deletes what was deleted at the source.</param>
-internal sealed record MovePlan(bool Finishes, bool Mirrors, bool AllowsLargeDeletions);
+internal sealed record MovePlan(bool Finishes, bool Mirrors, bool AllowsLargeDeletions, bool IsDryRun);
 
 /// <summary>Runs the passes of one mailbox, and changes its state around the last one.</summary>
 /// <param name="progress">Is called after each batch of messages.</param>
@@ -77,7 +77,7 @@ internal sealed class MailboxMove(
 
     private async Task PassAsync(bool isLast, CancellationToken cancellationToken, Action? opened = null)
     {
-        var report = new ImportReport(Address, source.NameOf(Address), DryRun: false) { ReplacesTakenIds = true };
+        var report = new ImportReport(Address, source.NameOf(Address), plan.IsDryRun) { ReplacesTakenIds = true };
         result.Passes.Add(report);
         using var mailbox = await source.OpenAsync(report, result.State == MoveNames.Moving, cancellationToken);
         var import = new AccountImport(client, time, report)
@@ -123,7 +123,7 @@ internal sealed class MailboxMove(
         {
             report.Skip("the deletions", Incomplete);
         }
-        else if (deletions.IsLarge && !plan.AllowsLargeDeletions && !source.CanClose)
+        else if (deletions.IsLarge && !plan.AllowsLargeDeletions && !source.CanClose && !plan.IsDryRun)
         {
             report.Skip("the deletions", FormattableString.Invariant(
                 $"{deletions.Count} of {deletions.Total} messages are gone from the source. To follow, add --yes."));

@@ -247,6 +247,28 @@ public abstract class PassSuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_dry_run_of_a_move_only_counts_and_options_that_cannot_work_are_refused()
+    {
+        var all = Directory.CreateDirectory(node.NewPath()).FullName;
+        Directory.CreateSymbolicLink($"{all}/ann", _root);
+        var move = $"move run {_user} --maildir {all}/%n";
+        Write("", 0, "1=1");
+        await node.OkAsync(move);
+        Write("", 0, "2=2");
+
+        var dry = await node.RunAsync($"{move} --mirror --dry-run --json");
+
+        var pass = JsonNode.Parse(dry.Output)![0]!["passes"]![0]!;
+        Assert.Equal((0, 1, 1), (dry.Code, Count(pass, "imported"), Count(pass, "deleted")));
+        Assert.Equal(64, (await node.RunAsync($"{move} --dry-run --finish")).Code);
+        Assert.Equal(64, (await node.RunAsync($"{move} --password-file {all}/password")).Code);
+        Assert.Contains(
+            "use 1 to 6", (await node.RunAsync($"move run {_user} --cluster none --parallel 7")).Error,
+            StringComparison.Ordinal);
+        Assert.Equal(["INBOX 0: 1=1"], await DescribeAsync());
+    }
+
+    [Fact]
     public async Task A_mirror_is_refused_once_the_move_is_finished()
     {
         Write("", 0, "1=1", "2=2");
