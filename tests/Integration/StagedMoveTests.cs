@@ -20,6 +20,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
     private readonly Workplace _new = new();
     private readonly OtherHosts _hosts = new();
     private readonly ConcurrentQueue<string> _sent = [];
+    private readonly Lock _sending = new();
 
     public void Dispose()
     {
@@ -50,7 +51,9 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
         Array.ForEach(["import users", "relay set", "relay trust", "move start"], step => manual.Run(node, step));
         using CancellationTokenSource stop = new();
         Task arriving = Task.Run(() => SendUntil(node, stop.Token), TestContext.Current.CancellationToken);
-        Until.True(() => Subjects(dovecot.Imap, 1).Contains("new 2"), "relayed mail reaches Dovecot");
+        Until.True(
+            () => Subjects(dovecot.Imap, 1).Contains("new 2") && Subjects(dovecot.Imap, 2).Contains("new 2"),
+            "relayed mail reaches Dovecot");
         dovecot.Admin("index", Bob, "INBOX");
         Assert.Matches($@"{Bob}: ([2-9]|\d\d+) messages", manual.Run(node, "move run"));
 
@@ -91,10 +94,10 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
 
         void Redirect(string name, string remainingLogins)
         {
-            File.WriteAllText(transport, $"{name} smtp:[127.0.0.1]:{node.Smtp.Port}\n");
-            postfix.Reload();
+            int sent = _sent.Count;
+            Until.True(() => _sent.Count >= sent + 2, "mail has been held");
+            Reroute(node, postfix, transport, name);
             File.WriteAllText(users, $"{remainingLogins}\n");
-            Until.True(() => postfix.IsQueueEmpty, "Postfix has delivered its queue", state: () => postfix.Log);
         }
     }
 
@@ -131,11 +134,30 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
             .Select(path => Path.GetFileName(path).Split(':')[0]),
     ];
 
+    /// <summary>
+    /// No mail is sent meanwhile, because Postfix defers a message for a minute if a reload interrupts its delivery.
+    /// </summary>
+    private void Reroute(Node node, PostfixHost postfix, string transport, string name)
+    {
+        lock (_sending)
+        {
+            Until.True(
+                () => node.Admin("relay", "show", "example.test").Contains("messages: 0.", StringComparison.Ordinal),
+                "the relayed mail has left");
+            Until.True(() => postfix.IsQueueEmpty, "Postfix has delivered its queue", state: () => postfix.Log);
+            File.WriteAllText(transport, $"{name} smtp:[127.0.0.1]:{node.Smtp.Port}\n");
+            postfix.Reload();
+        }
+    }
+
     private void SendUntil(Node node, CancellationToken stop)
     {
         for (int number = 1; number <= 2000 && !stop.WaitHandle.WaitOne(300); number++)
         {
-            Send(node.Smtp, "x@far.test", string.Create(CultureInfo.InvariantCulture, $"new {number}"));
+            lock (_sending)
+            {
+                Send(node.Smtp, "x@far.test", string.Create(CultureInfo.InvariantCulture, $"new {number}"));
+            }
         }
     }
 

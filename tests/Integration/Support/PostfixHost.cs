@@ -86,7 +86,15 @@ internal sealed class PostfixHost : IDisposable
     public bool IsQueueEmpty => ((string[])["incoming", "active", "deferred"]).All(
         name => Directory.GetFiles(_workplace.File($"queue/{name}"), "*", SearchOption.AllDirectories).Length == 0);
 
-    public void Reload() => Tool.Run("postfix", "-c", _configuration, "reload");
+    /// <summary>The command only sends a signal, so this waits until the master process has received it.</summary>
+    public void Reload()
+    {
+        int start = Log.Length;
+        Tool.Run("postfix", "-c", _configuration, "reload");
+        Until.True(
+            () => Log[start..].Contains("reload -- version", StringComparison.Ordinal), "Postfix has reloaded",
+            state: () => Log);
+    }
 
     /// <summary>Returns the messages with LF line endings, including the fields that Postfix prepends.</summary>
     public List<string> Messages()
