@@ -174,7 +174,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
     private string[] Getmail(IPEndPoint pop3, int user)
     {
         string folder = _old.File($"getmail-{user}");
-        Array.ForEach(["cur", "new", "tmp"], part => Directory.CreateDirectory(Path.Combine(folder, part)));
+        Directory.CreateDirectory(folder);
 
         // The new server would take over the name and port, after which getmail names its record of fetched mail.
         foreach (string record in Directory.GetFiles(folder, "oldmail-*"))
@@ -190,20 +190,19 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
             username = {Node.User(user)}
             password = {Node.Password(user)}
             [destination]
-            type = Maildir
-            path = {folder}/
+            type = MDA_external
+            path = /bin/sh
+            arguments = ("-c", "cat >> {folder}/fetched; {Support.Getmail.AwaitGetmail}")
+            allow_root_commands = true
             [options]
             read_all = false
             """ + "\n");
-        Tool.Run("chown", "-R", "65534:65534", folder);
-        Tool.Run(
-            "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "getmail", "--getmaildir", folder,
-            "--rcfile", "rc");
+        ToolResult result = Tool.TryInHome("getmail", folder, "--getmaildir", folder, "--rcfile", "rc");
+        Assert.True(result.ExitCode == 0, result.Output);
         return
         [
-            .. Directory.GetFiles(Path.Combine(folder, "new")).Select(file => File.ReadLines(file)
-                .First(line => line.StartsWith("Subject: ", StringComparison.Ordinal))["Subject: ".Length..])
-                .Order(StringComparer.Ordinal),
+            .. File.ReadLines($"{folder}/fetched").Where(line => line.StartsWith("Subject: ", StringComparison.Ordinal))
+                .Select(line => line["Subject: ".Length..]).Order(StringComparer.Ordinal),
         ];
     }
 

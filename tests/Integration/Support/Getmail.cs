@@ -7,7 +7,7 @@ namespace MailCluster.Integration.Support;
 internal sealed class Getmail(string folder, IPEndPoint imaps, int user)
 {
     /// <summary>getmail 6.18 hangs if the program that takes a message ends before getmail waits for it.</summary>
-    private const string AwaitGetmail = "while grep -q '^State:.[RD]' /proc/$PPID/status; do :; done";
+    public const string AwaitGetmail = "while grep -q '^State:.[RD]' /proc/$PPID/status; do :; done";
 
     /// <summary>The file that each message is appended to.</summary>
     public string Fetched => Path.Combine(folder, "fetched");
