@@ -42,9 +42,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
         using Node node = StartNode();
         ManualSteps manual = ManualFor(users, oldSmtp);
         string[] first = ["read later", "file me", "delete me", "keep 1", "keep 2", "keep 3", "keep 4", "keep 5"];
-        Array.ForEach(first, subject => dovecot.Save(Ann, $"Subject: {subject}\n\ntext\n"));
-        dovecot.Save(Bob, "Subject: old\n\ntext\n");
-        dovecot.Admin("mailbox create", Ann, "Work", "Empty");
+        Fill(dovecot, first);
         Mbsync mbsync = new(_old.File("mbsync"), dovecot.Imap, _old.File("cert.pem"), 1);
         mbsync.Run();
 
@@ -99,6 +97,13 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
             Reroute(node, postfix, transport, name);
             File.WriteAllText(users, $"{remainingLogins}\n");
         }
+    }
+
+    private static void Fill(Dovecot dovecot, string[] subjectsOfAnn)
+    {
+        Array.ForEach(subjectsOfAnn, subject => dovecot.Save(Ann, $"Subject: {subject}\n\ntext\n"));
+        dovecot.Save(Bob, "Subject: old\n\ntext\n");
+        dovecot.Admin("mailbox create", Ann, "Work", "Empty");
     }
 
     private static void Work(Mbsync mbsync, Dovecot dovecot)
