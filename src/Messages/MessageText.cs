@@ -201,8 +201,10 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     {
         try
         {
-            return await (Edited?.ReadAsync(offset, destination)
-                ?? bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None)).ConfigureAwait(false);
+            return Edited is { } edited
+                ? await edited.ReadAsync(offset, destination).ConfigureAwait(false)
+                : await bodies.ReadAsync(message.Body, offset, destination, CancellationToken.None)
+                    .ConfigureAwait(false);
         }
         catch (StoreUnavailableException failure) when (failure.IsBodyDeleted())
         {
