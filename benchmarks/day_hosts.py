@@ -123,7 +123,8 @@ def peer(outside: Outside) -> Iterator[list[int]]:
         milters = {
             "opendkim": f"Mode sv\nDomain {DOMAIN}\nSelector main\nKeyFile {state}/dkim.key\nRequireSafeKeys no\n"
                         "Canonicalization relaxed/relaxed\nNameservers 127.0.0.1\n"
-                        f"ResolverConfiguration {state}/unbound\n",
+                        f"ResolverConfiguration {state}/unbound\n"
+                        "AutoRestart yes\n",  # OpenDKIM 2.11 can crash under this load
             "opendmarc": "SPFSelfValidate yes\nSPFIgnoreResults yes\nRejectFailures yes\n"}
         for name, text in milters.items():
             (state / f"{name}.conf").write_text(f"Socket local:{files}/run/{name}\nUMask 0\nAuthservID {HOST}\n{text}")
