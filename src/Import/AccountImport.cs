@@ -19,7 +19,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     /// <summary>False if the pass may have missed messages of the source.</summary>
     public bool IsWhole { get; private set; }
 
-    /// <summary>What a mirror has to delete after the pass. Null if the source's listing was not complete.</summary>
+    /// <summary>The deletions that --mirror applies after the pass. Null if the listing was incomplete.</summary>
     public MirrorDeletions? Deletions { get; private set; }
 
     /// <summary>Runs the pass, or only counts its changes in a dry run. The report gets the results.</summary>

@@ -3,7 +3,7 @@ using static System.FormattableString;
 
 namespace MailCluster.Import.Passes;
 
-/// <summary>What a pass records about a folder of the source.</summary>
+/// <summary>The stored state of a source folder at the last import pass.</summary>
 /// <param name="Key">The key of the mark, which is a digest of the source and the folder's name there.</param>
 /// <param name="Folder">The folder here that gets its messages.</param>
 /// <param name="IsSubscribed">The subscription at the source.</param>

@@ -5,7 +5,7 @@ using static System.FormattableString;
 
 namespace MailCluster.Import.Passes;
 
-/// <summary>What a pass records about a message, so that the next one can tell which side has changed it.</summary>
+/// <summary>The stored state of a message at the last import pass, used to tell which side has changed it.</summary>
 /// <param name="Source">A digest of the source's name. A mailbox can get mail from several sources.</param>
 /// <param name="Folder">The folder here that the message was put into.</param>
 /// <param name="Flags">A digest of the flags and keywords that both sides had.</param>
