@@ -69,6 +69,7 @@ if [ ${#suites[@]} -eq 0 ]; then
   suites=("${projects[@]}" quick)
   export MAILCLUSTER_TIER=quick MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-40}
 fi
+if contains objects "${suites[@]}"; then suites+=(object-store); fi # the part of this group in Actors.Tests
 
 if [ ${#seeds[@]} -gt 0 ]; then
   [ -z "$build" ] || build_without_analyzers tests/Simulation -v q || exit 1
@@ -117,11 +118,11 @@ wait "$installing"
 read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests Simulation | tr + ' ')"
 read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
 read -ra units <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
-  Deployment | tr + ' ')"
-read -ra foreground <<<"$(selected Frontend.Tests) $(selected quick operations) $(selected "${feature_groups[@]}") \
-  $(selected "${cluster_groups[@]}") $(selected load kubernetes fuzz | tr + ' ')"
+  Deployment object-store kubernetes fuzz | tr + ' ')"
+read -ra beside_units <<<"$(selected Frontend.Tests) $(selected quick operations)"
+read -ra foreground <<<"$(selected "${feature_groups[@]}") $(selected "${cluster_groups[@]}") $(selected load)"
 read -ra release <<<"$(selected "${release_groups[@]}")"
-runs=("${background[@]}" "${units[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
+runs=("${background[@]}" "${units[@]}" "${beside_units[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
@@ -158,15 +159,11 @@ wait_for() {
 programs_job=$!
 { lower_priority; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
-if [ "${MAILCLUSTER_TIER:-}" = quick ]; then
-  # The quick tier has too little background work to fill the time in which these suites wait.
-  run "${units[@]}" >TestResults/units.log 2>&1 &
-  units_job=$!
-  run "${foreground[@]}"
-  wait_for "$units_job" units
-else
-  run "${units[@]}" "${foreground[@]}"
-fi
+run "${units[@]}" >TestResults/units.log 2>&1 &
+units_job=$!
+run "${beside_units[@]}"
+wait_for "$units_job" units
+run "${foreground[@]}"
 wait_for "$programs_job" programs
 run "${release[@]}"
 wait_for "$untimed_job" untimed

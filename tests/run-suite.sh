@@ -20,7 +20,8 @@ export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # as in the program: idle threads leave the CPU to other suites
 case $suite in
   load | *packages*) unset DOTNET_EnableWriteXorExecute ;; # these test the speed and the settings that are shipped
-  Actors.Tests) export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
+  Actors.Tests | object-store)
+    export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
   [A-Z]* | seeds | fuzz) ;;
   *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds
 esac
@@ -108,19 +109,13 @@ run_analyzers() {
 
 # run_groups [ARGUMENT]...
 run_groups() {
-  local group arguments=("$@") counts=(0 0 0)
+  local group arguments=("$@")
   for group in ${suite//+/ }; do arguments+=(-trait "Group=$group"); done
-  if [[ $suite == *objects* ]]; then
-    run_xunit Actors.Tests -trait Group=objects
-    counts=("$passed" "$failed" "$skipped")
-  fi
   # A checkout without history cannot build the released versions; build-old.sh has reported that.
   [ -x artifacts/0.3.0/mailcluster ] || arguments+=(-class- '*.UpgradeTests')
   [ -x artifacts/0.4.0/mailcluster ] || arguments+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
   [ -x artifacts/0.6.0/mailcluster ] || arguments+=(-class- '*.RollingUpgradeTests')
-  passed=0 failed=0 skipped=0
   run_xunit Integration "${arguments[@]}"
-  passed=$((passed + counts[0])) failed=$((failed + counts[1])) skipped=$((skipped + counts[2]))
 }
 
 case $suite in
@@ -132,6 +127,7 @@ case $suite in
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*_hold_under_random_faults*' ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
+  object-store) run_xunit Actors.Tests -trait Group=objects ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
@@ -144,7 +140,7 @@ esac
 can_install() {
   case $suite in
     kubernetes) command -v micromamba >/dev/null ;;
-    *objects* | *upgrades*) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
+    *object* | *upgrades*) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
     *) [ "$(id -u)" = 0 ] ;;
   esac
 }
