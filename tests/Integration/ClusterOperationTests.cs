@@ -92,6 +92,11 @@ public sealed class ClusterOperationTests
             Node.Deliver(first, 1, Message);
         }
 
+        // Until then, a login gets a temporary failure if the mailbox was on node 2.
+        Until.True(
+            () => cluster.Status(1).GetProperty("nodes").EnumerateArray()
+                .Any(node => node.GetProperty("shards").GetInt32() == 1024),
+            "node 1 has taken over all shards");
         Until.True(() => cluster[1].Mailbox(1).Count == 1, "node 1 has delivered the message from the queue");
         cluster.Network.Heal(2);
         cluster.WaitUntilBalanced();

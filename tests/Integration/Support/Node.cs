@@ -224,9 +224,17 @@ internal sealed partial class Node : IDisposable
         _process.Dispose();
     }
 
-    /// <summary>Saves the log in the directory MAILCLUSTER_TEST_LOGS, if set, to help diagnose rare failures.</summary>
+    /// <summary>
+    /// Adds the last warnings to the test's output, which a failure shows. Saves the whole log in the directory
+    /// MAILCLUSTER_TEST_LOGS, if set.
+    /// </summary>
     private void KeepLog()
     {
+        foreach (string line in Log.Split('\n').Where(line => Warning().IsMatch(line)).TakeLast(10))
+        {
+            TestContext.Current.TestOutputHelper?.WriteLine($"{ProcessId}: {line[..Math.Min(line.Length, 400)]}");
+        }
+
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_LOGS") is { Length: > 0 } folder)
         {
             Directory.CreateDirectory(folder);
@@ -268,6 +276,9 @@ internal sealed partial class Node : IDisposable
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Kill(int process, int signal);
+
+    [GeneratedRegex(@"^.{0,60}\b(warn|error|fail|crit)", RegexOptions.IgnoreCase)]
+    private static partial Regex Warning();
 
     [GeneratedRegex(@"\d+")]
     private static partial Regex Digits();
