@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using MailCluster.Actors.Accounts;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Origin;
 using Org.BouncyCastle.Math.EC.Rfc8032;
@@ -27,7 +28,7 @@ internal sealed record DkimKey(
                 && Ed25519.Verify(signature, 0, Ed25519Key, 0, hash, 0, hash.Length);
         }
 
-        // DKIM and ARC are checked concurrently, often with the same key. The lock is held for about 30 µs.
+        // Messages and their DKIM and ARC checks share a key. The lock is held for about 30 µs.
         lock (_turn)
         {
             return algorithm == "rsa-sha256"
@@ -41,7 +42,7 @@ internal sealed record DkimKey(
 /// This uses .NET's RSA. MimeKit needs BouncyCastle keys, and BouncyCastle spends 50 ms or more validating each
 /// modulus. Since anyone can publish a key, that would allow a denial of service.
 /// </remarks>
-internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : IDisposable
+internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
 {
     /// <summary>The minimum of RFC 8301 §3.2.</summary>
     private const int BitsMin = 1024;
@@ -54,19 +55,21 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     /// <summary>Real exponents have three bytes. A long one makes verification as slow as signing.</summary>
     private const int ExponentOctetsMax = 8;
 
+    /// <summary>A key of <see cref="BitsMax"/> bits takes 1,416 characters.</summary>
+    private const int CachedCharactersMax = 2048;
+
+    /// <summary>
+    /// Parsed keys by the text of their record, so a changed record never gets an old key. OpenSSL 3.0 takes ten times
+    /// as long to load a key as to verify with it. Dropped keys are left to the finalizer, because a check may still be
+    /// using them.
+    /// </summary>
+    private static readonly BoundedCache<string, DkimKey> Parsed =
+        new(entriesMax: 2048, TimeSpan.FromHours(1), TimeProvider.System);
+
     private readonly ConcurrentDictionary<string, Task<DkimKey>> _keys = [];
 
     public Task<DkimKey> FindAsync(string domain, string selector) =>
         _keys.GetOrAdd($"{selector}._domainkey.{domain}", AskAsync);
-
-    /// <summary>Call this only after all checks have finished.</summary>
-    public void Dispose()
-    {
-        foreach (var key in _keys.Values.Where(x => x.IsCompletedSuccessfully).Select(x => x.Result))
-        {
-            key.Rsa?.Dispose();
-        }
-    }
 
     private async Task<DkimKey> AskAsync(string name)
     {
@@ -92,6 +95,20 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd) : I
     }
 
     private static DkimKey Read(string record)
+    {
+        if (!Parsed.TryGet(record, out var key))
+        {
+            key = Parse(record);
+            if (record.Length <= CachedCharactersMax)
+            {
+                Parsed.Set(record, key);
+            }
+        }
+
+        return key;
+    }
+
+    private static DkimKey Parse(string record)
     {
         if (TagList.Parse(record) is not { } tags || tags.GetValueOrDefault("v", "DKIM1") != "DKIM1")
         {

@@ -61,12 +61,6 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         var dkim = CheckDkimAsync(keys, run);
         var arc = CheckArcAsync(keys, run);
         await Task.WhenAll(prepared, helo, mailFrom, dkim, arc, senderId ?? Task.CompletedTask).ConfigureAwait(false);
-        if (!run.Lookups.IsCancellationRequested)
-        {
-            // After a timeout the keys are not disposed, because a late check may still be using them.
-            keys.Dispose();
-        }
-
         ImmutableArray<AuthenticatedName> names =
         [
             new(OriginMethod.Spf, (await mailFrom).Code, (await mailFrom).Domain),

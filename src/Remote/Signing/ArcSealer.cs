@@ -133,7 +133,7 @@ internal sealed class ArcSealer(string authservId, IDnsLookup dns, SendingMetric
         MessageHead head, IOctets received, CancellationToken cancellationToken)
     {
         using var lookups = new CancellationTokenSource(LookupTimeMax, time);
-        using var keys = new DkimKeys(dns, lookups.Token);
+        var keys = new DkimKeys(dns, lookups.Token);
         return (await ArcCheck.CheckAsync(head, received, keys, cancellationToken).ConfigureAwait(false)).Code switch
         {
             OriginResult.None => SealResult.None,

@@ -108,6 +108,19 @@ public sealed class SignatureTests
     }
 
     [Fact]
+    public async Task A_key_is_parsed_once_and_a_changed_record_applies_at_once()
+    {
+        using var rsa = RSA.Create(1024);
+        var record = "p=" + Convert.ToBase64String(rsa.ExportSubjectPublicKeyInfo());
+        static Task<DkimKey> FindAsync(string text) =>
+            new DkimKeys(new Zone().Txt("s._domainkey.example.com", text), default).FindAsync("example.com", "s");
+
+        Assert.Same(await FindAsync(record), await FindAsync(record));
+        Assert.True((await FindAsync("t=y; " + record)).IsTest);
+        Assert.Equal("key revoked", (await FindAsync("p=")).Reason);
+    }
+
+    [Fact]
     public async Task The_authors_signature_is_checked_among_1000_others()
     {
         var other = "DKIM-Signature: v=1; a=rsa-sha256; d=other.example; s=s; h=from; bh=AAAA; b=AAAA\r\n";
