@@ -32,10 +32,8 @@ internal sealed class SearchAnswers(
 
     private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
     {
-        var found = await FindAsync(
-            sort.Keys, sort.View, (index, text) => MessageOrder.Keys(sort.View[index], index, text, sort.Order),
-            MessageOrder.DepthOf(sort.Order)).ConfigureAwait(false);
-        return new(MessageOrder.Sort(found, sort.Order));
+        var table = new SortTable(sort.View, sort.Order);
+        return new(table.Sort(await FindAsync(sort.Keys, sort.View, table.Add, table.Depth).ConfigureAwait(false)));
     }
 
     private async ValueTask<Threads> ThreadAsync(ImapEffect.Thread thread)
