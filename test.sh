@@ -120,9 +120,11 @@ read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
 read -ra units <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
   Deployment object-store kubernetes fuzz | tr + ' ')"
 read -ra beside_units <<<"$(selected Frontend.Tests) $(selected quick operations)"
-read -ra foreground <<<"$(selected "${feature_groups[@]}") $(selected "${cluster_groups[@]}") $(selected load)"
+read -ra features <<<"$(selected "${feature_groups[@]}")"
 read -ra release <<<"$(selected "${release_groups[@]}")"
-runs=("${background[@]}" "${units[@]}" "${beside_units[@]}" "${foreground[@]}" "${release[@]}" "${last_background[@]}")
+read -ra under_load <<<"$(selected "${cluster_groups[@]}") $(selected load)"
+runs=("${background[@]}" "${units[@]}" "${beside_units[@]}" "${features[@]}" "${release[@]}" "${under_load[@]}"
+  "${last_background[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
@@ -142,11 +144,11 @@ build_programs() {
   if contains packages "${suites[@]}"; then ./package.sh; fi
 }
 
-# Gives the current subshell the lowest priority and more time. It gets a compiler server of its own, because that of the
-# first build has the normal priority.
+# lower_priority NICENESS: lowers the priority of the current subshell and gives it more time. It gets a compiler server
+# of its own, because that of the first build has the normal priority.
 lower_priority() {
-  renice -n 19 -p "$BASHPID" >/dev/null
-  export SharedCompilationId=mailcluster-background TIME_LIMIT=4800
+  renice -n "$1" -p "$BASHPID" >/dev/null
+  export SharedCompilationId=mailcluster-nice-$1 TIME_LIMIT=4800
 }
 
 # wait_for JOB LOG
@@ -155,17 +157,20 @@ wait_for() {
   cat "TestResults/$2.log"
 }
 
-{ lower_priority; build_programs; } >TestResults/programs.log 2>&1 &
+{ lower_priority 10; build_programs; } >TestResults/programs.log 2>&1 &
 programs_job=$!
-{ lower_priority; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
+{ lower_priority 19; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
 run "${units[@]}" >TestResults/units.log 2>&1 &
 units_job=$!
 run "${beside_units[@]}"
 wait_for "$units_job" units
-run "${foreground[@]}"
+run "${features[@]}" &
+features_job=$!
 wait_for "$programs_job" programs
 run "${release[@]}"
+wait "$features_job" || failed=$((failed + 1))
+run "${under_load[@]}"
 wait_for "$untimed_job" untimed
 
 echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
