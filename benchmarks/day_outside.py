@@ -69,6 +69,14 @@ def running(*command: str | Path, **options: Any) -> Iterator["subprocess.Popen[
         process.wait()
 
 
+def new_certificate(folder: Path) -> tuple[Path, Path]:
+    """Returns the files of the certificate and of its key."""
+    certificate, key = folder / "certificate.pem", folder / "key.pem"
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90",
+        "-subj", f"/CN={HOST}", "-addext", f"subjectAltName=DNS:{HOST}", "-keyout", key, "-out", certificate)
+    return certificate, key
+
+
 def new_dkim_key(file: Path) -> str:
     """Returns the text of the key's DNS record."""
     run("openssl", "genrsa", "-traditional", "-out", file, "2048")
@@ -78,10 +86,7 @@ def new_dkim_key(file: Path) -> str:
 class Outside:
     def __init__(self, state: Path, messages: int) -> None:
         self.state = state
-        self.certificate, self.key = state / "certificate.pem", state / "key.pem"
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90",
-            "-subj", f"/CN={HOST}", "-addext", f"subjectAltName=DNS:{HOST}", "-keyout", self.key,
-            "-out", self.certificate)
+        self.certificate, self.key = new_certificate(state)
         self.texts: dict[str, str] = {}
         self.resolver = contextlib.ExitStack()
         record, key = new_dkim_key(state / "senders.key"), (state / "senders.key").read_bytes()
