@@ -335,7 +335,7 @@ internal static class Composition
         var disk = new DriveInfo(options.Node.DataDirectory);
         services.AddSingleton(provider => new ResourceWatch(
             options.BackPressure,
-            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), ProcessHeaps.ReleaseUnderLoad,
+            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), ProcessHeaps.Release,
             "/", provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>()));
         services.AddSingleton(options.BackPressure).AddSingleton<OverloadGate>().AddSingleton<ConnectionAdmission>();

@@ -12,7 +12,8 @@ internal static class ProcessHeaps
     private const int ArenaMax = -8;
 
     /// <summary>
-    /// The largest managed heap to compact under load. The pause must be far shorter than a cluster lease.
+    /// The largest managed heap to compact. That takes more than a second per GiB, and the pause must be far shorter
+    /// than a cluster lease, even on an idle node.
     /// </summary>
     private const long CompactedOctetsMax = 256 * 1024 * 1024;
 
@@ -24,24 +25,18 @@ internal static class ProcessHeaps
     public static void LimitArenas() =>
         Call(static () => MallOpt(ArenaMax, Math.Max(1, Environment.ProcessorCount / 4)));
 
-    /// <summary>Returns the free pages of both heaps to the system. It pauses all managed threads.</summary>
+    /// <summary>
+    /// Returns the free pages of both heaps to the system. Compacting the managed heap pauses all managed threads, so a
+    /// large one is left to the runtime.
+    /// </summary>
     public static void Release()
-    {
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        Call(static () => MallocTrim(0));
-    }
-
-    /// <summary>Releases memory while clients are being served. A large managed heap is left to the runtime.</summary>
-    public static void ReleaseUnderLoad()
     {
         if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMax)
         {
-            Release();
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
-        else
-        {
-            Call(static () => MallocTrim(0));
-        }
+
+        Call(static () => MallocTrim(0));
     }
 
     private static void Call(Func<int> call)
