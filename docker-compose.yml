@@ -34,7 +34,7 @@ x-node: &node
   configs:
     - source: mailcluster
       target: /etc/mailcluster/mailcluster.json
-  networks: [edge, backend, watch]
+  networks: [edge, backend, watch, junk]
   healthcheck:
     test: ["CMD", "/usr/local/bin/healthcheck", "/health/ready"]
     interval: 5s
@@ -48,6 +48,8 @@ x-node-environment: &node-environment
     Host=postgres;Port=5432;Database=mailcluster;Username=mailcluster;Passfile=/run/secrets/pgpass;Target Session Attributes=read-write
   # secrets.sh sets MAILCLUSTER_MASTER_KEY in .env. Without it, the secrets in the database are not encrypted.
   MailCluster__Store__MasterKeyFile: ${MAILCLUSTER_MASTER_KEY:+/run/secrets/master_key}
+  MailCluster__Junk__Rspamd__Milter: ${MAILCLUSTER_RSPAMD:+rspamd:11332}
+  MailCluster__Junk__Rspamd__Url: ${MAILCLUSTER_RSPAMD:+http://rspamd:11334}
   # The public name of this machine, for mail clients and MX records (docs/discovery.md).
   # MailCluster__Discovery__HostName: mail.example.org
   # MailCluster__Outbound__Exchangers__0: mail.example.org
@@ -154,6 +156,33 @@ services:
       edge:
         ipv4_address: 172.28.25.250
 
+  # To use rspamd, add COMPOSE_PROFILES=rspamd and MAILCLUSTER_RSPAMD=on to .env (docs/junk.md).
+  rspamd:
+    image: rspamd/rspamd:3.11.1
+    profiles: [rspamd]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    configs:
+      - source: rspamd
+        target: /etc/rspamd/rspamd.conf.override
+      - source: rspamd_controller
+        target: /etc/rspamd/local.d/worker-controller.inc
+    volumes:
+      - rspamd:/var/lib/rspamd
+    networks: [junk]
+
+  # Holds what rspamd learns. It shares rspamd's loopback interface, so nothing else can reach it.
+  redis:
+    image: redis:7.2.10-bookworm
+    profiles: [rspamd]
+    restart: unless-stopped
+    security_opt: ["no-new-privileges:true"]
+    command: ["redis-server", "--bind", "127.0.0.1", "--appendonly", "yes"]
+    network_mode: service:rspamd
+    volumes:
+      - redis:/data
+
   postgres:
     image: postgres:17.6-bookworm
     restart: unless-stopped
@@ -244,6 +273,8 @@ networks:
     internal: true
   # HTTP: health checks, metrics, administration.
   watch: {}
+  # From the nodes to rspamd.
+  junk: {}
 
 volumes:
   node1: {}
@@ -253,6 +284,8 @@ volumes:
   prometheus: {}
   grafana: {}
   webmail: {}
+  rspamd: {}
+  redis: {}
 
 configs:
   mailcluster:
@@ -261,6 +294,10 @@ configs:
     file: ./deploy/haproxy/haproxy.cfg
   roundcube:
     file: ./deploy/helm/mailcluster/files/roundcube.php
+  rspamd:
+    file: ./deploy/helm/mailcluster/files/rspamd.conf.override
+  rspamd_controller:
+    file: ./deploy/helm/mailcluster/files/rspamd-controller.inc
 
 secrets:
   postgres_password:

@@ -20,10 +20,15 @@ using MailCluster.Admin.DomainClaims;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Expiry;
 using MailCluster.Admin.Exports;
+using MailCluster.Admin.Feedback;
 using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Groups;
+using MailCluster.Admin.Homes;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
+using MailCluster.Admin.Learning;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.MasterLogins;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
@@ -46,7 +51,10 @@ using MailCluster.Admin.SendAs;
 using MailCluster.Admin.SenderLists;
 using MailCluster.Admin.Sending;
 using MailCluster.Admin.Sessions;
+using MailCluster.Admin.SharedMailboxes;
+using MailCluster.Admin.Shares;
 using MailCluster.Admin.Sieve;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Switches;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Tokens;
@@ -55,10 +63,14 @@ using MailCluster.Admin.Uploads;
 using MailCluster.Admin.Usage;
 using MailCluster.Admin.UserImports;
 using MailCluster.Admin.Users;
+using MailCluster.Admin.Webhooks;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Renames;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Webhooks;
 
 namespace MailCluster.Admin;
 
@@ -100,6 +112,8 @@ internal static class AdminFeatures
             AppPasswordCommand.AddTo),
         new([typeof(AliasOperations), typeof(AliasTargets)], AliasEndpoints.Map, () => AliasJson.Default,
             AliasCommand.AddTo),
+        new([typeof(GroupOperations), typeof(Storage.Stores.Sharing.GroupStore)], GroupEndpoints.Map,
+            () => GroupJson.Default, GroupCommand.AddTo),
         new([typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts), typeof(RuleFolders)],
             SieveEndpoints.Map, () => SieveJson.Default, SieveCommand.AddTo),
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
@@ -111,10 +125,14 @@ internal static class AdminFeatures
             () => ReferenceJson.Default, ReferenceCommand.AddTo),
         new([typeof(SwitchOperations), typeof(SwitchStore)], SwitchEndpoints.Map, () => SwitchJson.Default,
             SwitchCommand.AddTo),
+        new([typeof(HomeOperations), typeof(TenantBookStore)], HomeEndpoints.Map, () => HomeJson.Default,
+            HomeCommands.AddTo),
         new([typeof(ExpiryOperations)], ExpiryEndpoints.Map, () => ExpiryJson.Default, ExpiryCommand.AddTo),
         new([typeof(ArchiveOperations)], ArchiveEndpoints.Map, () => ArchiveJson.Default, ArchiveCommand.AddTo),
         new([typeof(ContainmentOperations), typeof(ContainmentStore)], ContainmentEndpoints.Map,
             () => ContainmentJson.Default, ContainmentCommand.AddTo),
+        new([typeof(MasterLoginOperations), typeof(MasterLoginStore)], MasterLoginEndpoints.Map,
+            () => MasterLoginJson.Default, MasterLoginCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),
         new([typeof(ExportOperations), typeof(ExportStore), typeof(SettingsImportOperations),
                 typeof(Storage.Transfers.SettingsStore)], ExportEndpoints.Map, () => ExportJson.Default,
@@ -136,16 +154,22 @@ internal static class AdminFeatures
             () => QueueJson.Default, QueueCommand.AddTo),
         new([typeof(JunkControlOperations)], JunkControlEndpoints.Map, () => JunkControlJson.Default,
             JunkControlCommand.AddTo),
+        new([typeof(LearningOperations)], LearningEndpoints.Map, () => LearningJson.Default, LearningCommand.AddTo),
         new([typeof(SenderListOperations)], SenderListEndpoints.Map, () => SenderListJson.Default,
             SenderListCommand.AddTo),
         new([typeof(QuarantineOperations)], QuarantineEndpoints.Map, () => QuarantineJson.Default,
             QuarantineCommand.AddTo),
+        new([typeof(FeedbackOperations)], FeedbackEndpoints.Map, () => FeedbackJson.Default, FeedbackCommands.AddTo),
         new([typeof(RelayOperations)], RelayEndpoints.Map, () => RelayJson.Default, RelayCommand.AddTo),
         new([typeof(MoveOperations)], MoveEndpoints.Map, () => MoveJson.Default, MoveCommand.AddTo),
         new([typeof(SendingOperations)], SendingEndpoints.Map, () => SendingJson.Default, SendingCommand.AddTo),
         new([typeof(PoolOperations), typeof(SourcePoolStore)], PoolEndpoints.Map, () => PoolJson.Default,
             PoolCommand.AddTo),
         new([typeof(SendAsOperations)], SendAsEndpoints.Map, () => SendAsJson.Default, SendAsCommand.AddTo),
+        new([typeof(SharedMailboxOperations), typeof(Storage.Stores.Sharing.SharedMailboxStore)],
+            SharedMailboxEndpoints.Map, () => SharedMailboxJson.Default, SharedMailboxCommand.AddTo),
+        new([typeof(ShareOperations), typeof(GrantChanges)], ShareEndpoints.Map, () => ShareJson.Default,
+            ShareCommand.AddTo),
         new([typeof(QuotaOperations)], QuotaEndpoints.Map, () => QuotaJson.Default, QuotaCommand.AddTo),
         new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),
         new([typeof(AdministratorOperations)], AdministratorEndpoints.Map, () => AdministratorJson.Default,
@@ -153,6 +177,10 @@ internal static class AdminFeatures
         new([typeof(PasswordRuleOperations), typeof(PasswordHint), typeof(PasswordRuleStore)],
             PasswordRuleEndpoints.Map, () => PasswordRuleJson.Default, PasswordRuleCommand.AddTo),
         new([typeof(TokenOperations)], TokenEndpoints.Map, () => TokenJson.Default, TokenCommand.AddTo),
+        new([typeof(WebhookOperations), typeof(WebhookStore)], WebhookEndpoints.Map, () => WebhookJson.Default,
+            WebhookCommand.AddTo),
+        new([typeof(ProviderOperations), typeof(LoginProviderStore), typeof(SubjectStore)], ProviderEndpoints.Map,
+            () => ProviderJson.Default, ProviderCommand.AddTo),
         new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(Storage.Stores.SecondFactorStore)],
             SecondFactorEndpoints.Map, () => SecondFactorJson.Default, SecondFactorCommand.AddTo),
         new([typeof(AuditOperations)], AuditEndpoints.Map, () => AuditJson.Default, AuditCommand.AddTo),

@@ -134,6 +134,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
                     options.Name, options.AdvertisedAddress, ProgramVersion.Text, WireFrames.Version),
                 new MembershipOptions { LeaseDuration = options.LeaseDuration }, time,
                 new ClusterMetrics(meters), loggers);
+            options.OnJoining?.Invoke(member);
             var self = await member.JoinAsync(cancellationToken);
             var table = await member.ReadFirstAsync(cancellationToken);
             var nodes = table.Nodes.Count(node => node.State != NodeState.Down);

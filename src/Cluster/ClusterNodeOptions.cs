@@ -1,4 +1,5 @@
 using System.Net;
+using MailCluster.Actors.Cluster;
 using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Cluster;
@@ -25,4 +26,7 @@ internal sealed record ClusterNodeOptions
     public required TimeSpan LeaseDuration { get; init; }
 
     public required LinkOptions Links { get; init; }
+
+    /// <summary>Receives the membership before the node joins. It can still be read after a failed start.</summary>
+    public Action<ClusterMember>? OnJoining { get; init; }
 }

@@ -24,6 +24,8 @@ internal sealed class ClusterSystem : IClusterSystem
     private readonly ActorSystem _system;
     private readonly Akka.Cluster.Cluster _cluster;
     private readonly ShutdownGuard _guard;
+    private readonly MembershipCheck _membership;
+    private readonly TaskCompletionSource _joinAbandoned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long[] _knownEpochs = new long[ShardGroup.Count];
     private readonly long[] _wokenAt = new long[ShardGroup.Count];
     private IActorRef _region = ActorRefs.Nobody;
@@ -47,7 +49,12 @@ internal sealed class ClusterSystem : IClusterSystem
             [new ClusterSetup(_claims), .. links.Setups(identity.Entities.Relay!, identity.Identity.Cluster)]);
         _cluster = Akka.Cluster.Cluster.Get(_system);
         _guard = new ShutdownGuard(_system);
+        _membership = new(lease.Self, dependencies.Options.LeaseDuration * 2, dependencies.Time);
     }
+
+    public ImmutableArray<NodePeer> MissingMembers => _membership.Missing;
+
+    public bool IsJoinAbandoned => _joinAbandoned.Task.IsCompleted;
 
     public static async Task<ClusterSystem> StartAsync(
         MemberDependencies dependencies, NodeLease lease, ShardOwners owners, ClusterIdentity identity, NodeLinks links)
@@ -93,12 +100,13 @@ internal sealed class ClusterSystem : IClusterSystem
         if (_lease.IsGood)
         {
             _system.EventStream.Publish(table);
+            CheckMembership(table);
             Wake();
         }
     }
 
-    /// <summary>Completes when the actor system has terminated, for any reason.</summary>
-    public Task EndedAsync() => _system.WhenTerminated;
+    /// <remarks>An actor system can join only once, so one whose join is stuck must be replaced too.</remarks>
+    public Task EndedAsync() => Task.WhenAny(_system.WhenTerminated, _joinAbandoned.Task);
 
     /// <summary>
     /// Terminates the actor system within a time limit, leaving the cluster gracefully if others remain.
@@ -191,6 +199,26 @@ internal sealed class ClusterSystem : IClusterSystem
         ClusterLog.Founds(_dependencies.Log);
         await _cluster.JoinAsync(_cluster.SelfAddress, cancellationToken).ConfigureAwait(false);
         return true;
+    }
+
+    private void CheckMembership(ClusterTable table)
+    {
+        var (members, wasMissing) = (_cluster.State.Members, _membership.Missing);
+        _membership.Compare(
+            table.Nodes.Where(node => _links.IsUp(node.Peer)), With(MemberStatus.Joining),
+            With(MemberStatus.Up).ToHashSet());
+        foreach (var peer in _membership.Missing.Except(wasMissing))
+        {
+            ClusterLog.NotMember(_dependencies.Log, peer.Id.Value, peer.Incarnation.Value);
+        }
+
+        if (_membership.IsJoinStuck)
+        {
+            _joinAbandoned.TrySetResult();
+        }
+
+        IEnumerable<NodePeer> With(MemberStatus status) =>
+            members.Where(member => member.Status == status).Select(MemberIdentity.Of).OfType<NodePeer>();
     }
 
     /// <summary>Periodically logs the nodes that have no link yet. The links log their own reasons.</summary>

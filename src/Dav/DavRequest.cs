@@ -1,12 +1,13 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Dav.Http;
+using MailCluster.Dav.Sources;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Dav;
 
-/// <summary>One authenticated request. It finds collections and items only in the user's own mailbox.</summary>
+/// <summary>One authenticated request. It finds collections and items only in the user's own homes.</summary>
 internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity user, DavServices services)
 {
     public const int Infinity = int.MaxValue;
@@ -26,6 +27,8 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
     public DavServices Services => services;
 
     public ICollectionStore Store => services.Store;
+
+    public OtherCollections Others => field ??= new(this);
 
     public string PrincipalHref => field ??= DavPath.PrincipalOf(user.Address).Href;
 
@@ -64,9 +67,13 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
                     : null;
             case PathKind.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:
                 return new(target, ResourceKinds.Outbox);
-            case PathKind.Home or PathKind.Collection:
-                var kind = target.Place == PathKind.Home ? CollectionKind.Home
-                    : target.IsContacts ? CollectionKind.AddressBook
+            case PathKind.Collection when ReservedNames.Contains(target.Collection):
+                return await Others.FindAsync(target);
+            case PathKind.Home:
+                return await Store.FindAsync(Mailbox, CollectionKind.Home, "", Aborted) is { } home
+                    ? Resource.Of(target, home) with { TagSuffix = await Others.TagSuffixAsync(target) } : null;
+            case PathKind.Collection:
+                var kind = target.IsContacts ? CollectionKind.AddressBook
                     : target.Collection == Collection.InboxName ? CollectionKind.Inbox : CollectionKind.Calendar;
                 return await Store.FindAsync(Mailbox, kind, target.Collection, Aborted) is { } collection
                     ? Resource.Of(target, collection) : null;
@@ -79,10 +86,11 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
     }
 
     public async ValueTask<Resource?> FindInAsync(Resource parent, string name, bool withData) =>
-        (parent.Collection is not { } collection ? null
-            : withData ? await Store.FindItemAsync(collection, name, Aborted)
-            : (await Store.FindItemsAsync(collection, [name], Aborted)).FirstOrDefault()) is { } item
+        parent.Collection is not null && await ItemsOf(parent).FindAsync(name, withData) is { } item
             ? parent.With(item) : null;
+
+    /// <param name="parent">A collection, or one of its items.</param>
+    public IItemSource ItemsOf(Resource parent) => parent.Source ?? new StoredItems(Store, parent.Collection!, Aborted);
 
     /// <summary>Lists the members without their data. Of all users, only the caller is listed.</summary>
     public async ValueTask<IEnumerable<Resource>> ListAsync(Resource parent)
@@ -97,22 +105,26 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
                     : DavPath.HomeOf(user.Address, parent.Path.IsContacts);
                 return await FindAsync(own) is { } found ? [found] : [];
             case PathKind.Home:
-                // Clients offer the first calendar as the default, so the inbox and the outbox come last.
+                // Clients offer the first calendar as the default, so the user's own come first.
                 var collections = (await Store.ListAsync(Mailbox, Aborted))
-                    .Where(each => each.Kind != CollectionKind.Home
+                    .Where(each => each.Kind != CollectionKind.Home && !ReservedNames.Contains(each.Name)
                         && (each.Kind == CollectionKind.AddressBook) == parent.Path.IsContacts)
                     .OrderBy(static each => each.Kind)
-                    .Select(each => Resource.Of(parent.Path.ToCollection(each.Name), each));
+                    .Select(each => Resource.Of(parent.Path.ToCollection(each.Name), each))
+                    .Concat(await Others.ListAsync(parent.Path));
                 return parent.Path.IsContacts ? collections
                     : collections.Append(new(parent.Path.ToCollection(Collection.OutboxName), ResourceKinds.Outbox));
-            case PathKind.Collection when parent.Collection is { } collection:
-                return (await Store.ListItemsAsync(collection, default, Aborted)).Select(parent.With);
+            case PathKind.Collection when parent.Collection is not null:
+                var source = ItemsOf(parent);
+                var items = await source.ListAsync();
+                return !source.EditsItems ? items.Select(parent.With) : await source.ReadAsync(items)
+                    .Select(item => parent.With(item with { Data = null })).ToListAsync(Aborted);
             default:
                 return [];
         }
     }
 
-    /// <summary>Commits the writes, and returns the answer for the client if they are refused.</summary>
+    /// <summary>Commits writes to the user's own mailbox, and returns the answer if they are refused.</summary>
     public async ValueTask<DavError?> WriteAsync(DavPath target, params CollectionWrite[] writes) =>
         WriteErrors.Of(await services.Changes.ApplyAsync(Mailbox, writes), target);
 

@@ -41,17 +41,21 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         ["MKCOL"] = MakeCollection.RunAsync,
         ["MKCALENDAR"] = MakeCollection.RunAsync,
         ["REPORT"] = Existing(ReportTable.RunAsync),
-        ["ACL"] = Existing(static (_, _) => new(
-            DavError.Forbidden(Name.Dav("no-protected-ace-conflict"), "Only the owner has access. That is fixed."))),
+        ["ACL"] = Existing(static (_, _) => new(DavError.Forbidden(
+            Name.Dav("no-protected-ace-conflict"), "Share calendars and address books in the web console."))),
     };
 
     private readonly UserSlots _slots = new(settings.MaxRequestsPerUser);
 
-    public static DavServer Create(IServiceProvider node, DavSettings settings) => new(
-        settings, ActivatorUtilities.CreateInstance<DavLogins>(node, settings),
-        ActivatorUtilities.CreateInstance<DavServices>(
-            node, ActivatorUtilities.CreateInstance<CalendarScheduler>(node),
-            ActivatorUtilities.CreateInstance<BusyTimes>(node)));
+    public static DavServer Create(IServiceProvider node, DavSettings settings)
+    {
+        var scheduler = ActivatorUtilities.CreateInstance<CalendarScheduler>(node);
+        return new(
+            settings, ActivatorUtilities.CreateInstance<DavLogins>(node, settings),
+            ActivatorUtilities.CreateInstance<DavServices>(
+                node, scheduler, ActivatorUtilities.CreateInstance<BusyTimes>(node),
+                ActivatorUtilities.CreateInstance<SharedCalendarWriter>(node, scheduler)));
+    }
 
     public async Task InvokeAsync(HttpContext http)
     {
@@ -127,7 +131,7 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
             ? DavError.NotFound
             : DavError.NeedsPrivilege(
                 request.Path.Href, method is "GET" or "HEAD" or "OPTIONS" or "PROPFIND" or "REPORT" ? "read" : "write",
-                "Only their owner has access to calendars and contacts.");
+                "This is the home of another user. What others share with you is in your own home.");
     }
 
     private static string AllowedAt(DavPath path) => CommonMethods + path switch
@@ -167,7 +171,9 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
             : request.Header("Content-Encoding") is not (null or "identity")
                 ? new(StatusCodes.Status415UnsupportedMediaType, "A request cannot be compressed.")
             : !Methods.TryGetValue(name, out var method) ? DavError.NotAllowed
-            : await _slots.RunAsync(user.Account, () => method(request).AsTask(), http.RequestAborted);
+            : await _slots.RunAsync(
+                user.Account, async () => await request.Others.CheckOwnerAsync(path) ?? await method(request),
+                http.RequestAborted);
         if (name == "OPTIONS" || error?.Status == StatusCodes.Status405MethodNotAllowed)
         {
             headers.Allow = AllowedAt(path);

@@ -2,10 +2,12 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Scheduling;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Uploads;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Dav;
 
@@ -13,4 +15,5 @@ namespace MailCluster.Dav;
 internal sealed record DavServices(
     ICollectionStore Store, CollectionChanges Changes, AccountDirectory Directory, DirectorySearch Search,
     MailboxQuotas Quotas, IResourceShortage Shortage, CalendarScheduler Scheduler, CalendarUsers Users,
-    BusyTimes BusyTimes, TimeProvider Time);
+    BusyTimes BusyTimes, CollectionAccess Access, SharedCalendarWriter SharedCalendars, TenantBookStore TenantBooks,
+    TimeProvider Time);

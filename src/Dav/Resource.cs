@@ -1,6 +1,8 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
+using MailCluster.Actors.Sharing;
 using MailCluster.Dav.Http;
+using MailCluster.Dav.Sources;
 
 namespace MailCluster.Dav;
 
@@ -39,14 +41,35 @@ internal sealed record Resource(
     /// <summary>The full name of a principal's user, or null.</summary>
     public string? FullName { get; init; }
 
-    public string? ETag => (Item?.Version ?? Collection?.Version) is { } version ? Tag(version) : null;
+    /// <summary>Set for a collection that somebody else shares with the user, and for its items.</summary>
+    public SharedCollection? Share { get; init; }
 
-    public string? SyncToken => Is(ResourceKinds.WithItems) ? TokenPrefix + Collection!.SyncToken : null;
+    /// <summary>Set for a collection that is not the user's own, and for its items.</summary>
+    public IItemSource? Source { get; init; }
+
+    /// <summary>For a home, the part of its ETag that depends on the collections of others.</summary>
+    public string TagSuffix { get; init; } = "";
+
+    public bool IsOwn => Is(ResourceKinds.Owned) && Source is null;
+
+    /// <summary>Whether the user may change this item, or the items of this collection.</summary>
+    public bool IsWritable => IsOwn || Share?.MayWrite(Item) == true;
+
+    /// <summary>Items have other ETags at the level "busy", so a client fetches them when the level changes.</summary>
+    public string? ETag => Item is { } item ? Tag(item.Version, Share is { ShowsDetails: false } ? "-busy" : "")
+        : Source is not null ? $"\"{Source.SyncToken}\""
+        : Collection is not null ? Tag(Collection.Version, TagSuffix)
+        : null;
+
+    public string? CTag => Is(ResourceKinds.Homes) ? ETag!.Trim('"') : Source?.SyncToken ?? Collection?.SyncToken;
+
+    public string? SyncToken => Is(ResourceKinds.WithItems) ? TokenPrefix + CTag : null;
 
     public string ContentType => Kind == ResourceKinds.Card ? "text/vcard; charset=utf-8"
         : $"text/calendar; charset=utf-8; component={Item!.Index.Component.ToLowerInvariant()}";
 
-    public static string Tag(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
+    public static string Tag(long version, string suffix = "") =>
+        string.Create(CultureInfo.InvariantCulture, $"\"{version}{suffix}\"");
 
     public static Resource Of(DavPath path, Collection collection) => new(
         path,
@@ -61,6 +84,17 @@ internal sealed record Resource(
 
     public bool Is(ResourceKinds kinds) => (Kind & kinds) != 0;
 
-    public Resource With(CollectionItem item) => new(
-        Path.ToItem(item.Name), Path.IsContacts ? ResourceKinds.Card : ResourceKinds.CalendarItem, Collection, item);
+    public Resource With(CollectionItem item) => this with
+    {
+        Path = Path.ToItem(item.Name),
+        Kind = Path.IsContacts ? ResourceKinds.Card : ResourceKinds.CalendarItem,
+        Item = item,
+    };
+
+    /// <summary>Returns the refusal of a write, or null if <see cref="IsWritable"/>.</summary>
+    public DavError? DenyWrite(string privilege) => IsWritable ? null : DavError.NeedsPrivilege(
+        privilege == "unbind" ? Path.Parent.Href : Path.Href, privilege,
+        Share is null ? "This address book lists the users and groups of your organization. It is read-only."
+        : Share.MayWrite() ? "Only the calendar's owner can change a private event."
+        : $"{Share.OwnerAddress} has not shared this for writing.");
 }

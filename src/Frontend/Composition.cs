@@ -39,6 +39,7 @@ using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared;
+using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -55,7 +56,9 @@ internal static class Composition
     /// <summary>
     /// Opens the store and registers all services. Ports open later, when the node starts.
     /// </summary>
-    public static async Task<Node> OpenAsync(MailClusterOptions options, Stream logOutput, TimeProvider time)
+    /// <param name="onJoining">See <see cref="ClusterNodeOptions.OnJoining"/>.</param>
+    public static async Task<Node> OpenAsync(
+        MailClusterOptions options, Stream logOutput, TimeProvider time, Action<ClusterMember>? onJoining = null)
     {
         ProcessHeaps.LimitArenas();
         var foundation = Foundation.Make(options.Log, logOutput, time);
@@ -68,7 +71,8 @@ internal static class Composition
             foundation.Export(options.Telemetry, options.Node.Name);
             var cluster = options.Store.Kind == StoreKind.PostgreSql
                 ? await ClusterNode.JoinAsync(
-                    ClusterOptionsOf(options), foundation.Loggers, foundation.Meters, time, CancellationToken.None)
+                    ClusterOptionsOf(options) with { OnJoining = onJoining }, foundation.Loggers, foundation.Meters,
+                    time, CancellationToken.None)
                 : null;
             IMailStore store = cluster is null
                 ? await SqliteMailStore.OpenAsync(
@@ -120,7 +124,12 @@ internal static class Composition
         Name = options.Node.Name,
         DataDirectory = options.Node.DataDirectory,
         ConnectionString = options.Store.ConnectionString,
-        Store = options.Store.Pools with { Removed = options.Quota.Removed, RunsOwnJobs = false },
+        Store = options.Store.Pools with
+        {
+            Removed = options.Quota.Removed,
+            RunsOwnJobs = false,
+            Silence = PostgresStoreOptions.SilenceFor(options.Cluster.LeaseDuration),
+        },
         Endpoint = options.Cluster.Endpoints[0],
         AdvertisedAddress = options.AdvertisedAddress!,
         AcceptsMailWhenCutOff = options.Cluster.AcceptMailWhenCutOff,
@@ -170,6 +179,10 @@ internal static class Composition
         AddTrace(services, options.Trace);
         AddEdge(services, options);
         services.AddIncomingPolicy(options.Smtp);
+        services.AddJunkLearning(options.Junk);
+        services.AddFeedback(options.Reports);
+        services.AddWebhooks(options.Webhooks);
+        services.AddSingleSignOn(options);
         services.AddSending(options);
         services.AddWebListeners();
         services.AddConsole();
@@ -262,6 +275,7 @@ internal static class Composition
             Copies = provider.GetRequiredService<LocalCopies>(),
             Held = provider.GetRequiredService<MoveStore>().HeldMailboxes,
             Archive = provider.GetRequiredService<ArchiveCopies>(),
+            Sent = provider.GetRequiredService<SentCopies>(),
             RecordSubject = provider.GetRequiredService<SubjectRecorder>().RecordAsync,
         });
         services.AddSingleton<MoveStore>();
@@ -295,7 +309,8 @@ internal static class Composition
             provider.GetRequiredService<MailTrace>(),
             provider.GetRequiredService<ElsewhereRows>(), provider.GetRequiredService<SenderReports>(),
             provider.GetRequiredService<SpooledFilters>(), provider.GetRequiredService<SpooledInvitations>(),
-            provider.GetRequiredService<LocalCopies>(), provider.GetRequiredService<MoveStore>().HeldMailboxes)
+            provider.GetRequiredService<LocalCopies>(), provider.GetRequiredService<MoveStore>().HeldMailboxes,
+            provider.GetRequiredService<SentCopies>())
         {
             Quarantine = provider.GetRequiredService<QuarantineSize>(),
             Notices = provider.GetRequiredService<Actors.Sending.LimitNotices>(),

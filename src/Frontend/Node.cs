@@ -13,6 +13,7 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Nodes;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
@@ -23,6 +24,7 @@ using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
+using MailCluster.Storage.Stores.SingleSignOn;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using ActorSystem = Akka.Actor.ActorSystem;
@@ -74,10 +76,14 @@ internal sealed class Node(
             app.Services.GetRequiredService<DavMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<PolicyMetrics>();
+        _ = app.Services.GetRequiredService<LearningMetrics>();
+        _ = app.Services.GetRequiredService<Actors.Feedback.ReportMetrics>();
+        _ = app.Services.GetRequiredService<MailCluster.Admin.Webhooks.WebhookSender>();
         _ = app.Services.GetRequiredService<AcmeMetrics>();
         _ = app.Services.GetRequiredService<JobRunner>();
         _ = app.Services.GetRequiredService<Storage.Bodies.BodyStorage>();
         _ = app.Services.GetRequiredService<DirectoryMetrics>();
+        _ = app.Services.GetRequiredService<ProviderMetrics>();
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.
@@ -127,6 +133,7 @@ internal sealed class Node(
     {
         await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
         await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
+        await app.Services.GetRequiredService<ProviderUse>().LoadAsync(cancellationToken);
     }
 
     /// <summary>Runs until SIGTERM or SIGINT, and then until all sessions end or DrainTimeout expires.</summary>

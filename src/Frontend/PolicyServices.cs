@@ -26,6 +26,8 @@ internal static class PolicyServices
         services.AddSingleton<Func<IRemoteQuarantine>>(provider => provider.GetRequiredService<RemoteQuarantine>);
         services.AddSingleton<IncomingPolicy>().AddSingleton<JunkExpiry>();
         services.AddJobs<JunkExpiry>(static junk => junk.CreateJobs());
+        services.AddSingleton<QuarantineDigestStore>().AddSingleton<QuarantineDigest>();
+        services.AddJobs<QuarantineDigest>(static digest => [digest.CreateJob()]);
         services.AddJobs<Greylist>(static greylist => [greylist.CreateJob()]);
     }
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Feedback;
 using MailCluster.Admin.Discovery;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Signing;
@@ -80,6 +82,7 @@ internal static class PublicServices
             ],
             Web = endpoints.WebHostName is { } web
                 ? new MailService(DomainRecords.AutodiscoverService, endpoints.WebPort) { Host = web } : null,
+            ReportsTo = options.Reports.Reads ? ReportOptions.LocalPart : AddressName.Postmaster,
             StsId = endpoints.StsPolicyOf(null).Id,
         };
     }

@@ -13,6 +13,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Feedback;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
@@ -75,6 +76,7 @@ internal static class RemoteMail
             ExchangerPort = mail.Port,
             UsesDane = mail.UsesDane,
             UsesMtaSts = mail.UsesMtaSts,
+            ReportsTls = options.Reports.SendsTls,
         });
         services.AddSingleton(new StsOptions { Authorities = [.. authorities] }).AddSingleton<StsHttpSource>();
         services.AddSingleton<IStsSource>(static provider => provider.GetRequiredService<StsHttpSource>())
@@ -87,8 +89,9 @@ internal static class RemoteMail
             mail.UsesMtaSts ? provider.GetRequiredService<StsPolicies>() : null,
             provider.GetRequiredService<DnsMetrics>(), Random.Shared));
 
-        services.AddSingleton(new SmtpClientOptions
+        services.AddSingleton(provider => new SmtpClientOptions
         {
+            OnSession = options.Reports.SendsTls ? provider.GetRequiredService<ReportCounts>().Add : null,
             HostName = hostName,
 
             // Leave out the MX hosts: a gateway that is our MX may also be the smart host of a route.

@@ -4,6 +4,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Pools;
@@ -14,6 +15,7 @@ using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Feedback;
 
 namespace MailCluster.Frontend;
 
@@ -25,7 +27,13 @@ internal static class SendingServices
     {
         services.AddSingleton<SendingMetrics>().AddSingleton<SendingStore>().AddSingleton<SendingPolicy>();
         services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
-        services.AddSingleton<RecipientLimits>().AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
+        services.AddSingleton(provider => new RecipientLimits(
+            provider.GetRequiredService<SendingPolicy>(), provider.GetRequiredService<IOutboundStore>(),
+            provider.GetRequiredService<TimeProvider>())
+        {
+            Stopped = options.Reports.HoldAfter is null ? null : provider.GetRequiredService<ComplaintStore>().Held,
+        });
+        services.AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
         services.AddSingleton<MailboxOwners>().AddSingleton<ForwardingBudgets>().AddSingleton<LimitNotices>();
         services.AddSingleton<UnbouncedMail>().AddSingleton(Senders);
         services.AddSingleton(provider => new LocalAddresses(
@@ -60,6 +68,7 @@ internal static class SendingServices
         provider.GetRequiredService<TimeProvider>())
     {
         Policy = provider.GetRequiredService<SendingPolicy>(),
+        Members = provider.GetRequiredService<Delegations>(),
         Border = new(provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<SenderListStore>()),
     };
 

@@ -1,5 +1,6 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Passes;
+using MailCluster.Import.Acls;
 using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -40,13 +41,15 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         var source = SourceKey.Short(
             Path.Exists(report.Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(report.Source))
                 : report.Source);
-        var history = new PassHistory(source, listed, await _node.ListMarksAsync(cancellationToken));
+        var marks = await _node.ListMarksAsync(cancellationToken);
+        var history = new PassHistory(source, listed, marks);
         var unread = folders.Except(listed.Select(static folder => folder.Folder)).ToList();
         await history.FindMovesAsync(
             link => report.IsInboxOnly ? !link.HadName(FolderName.Inbox) : unread.Exists(one => link.HadName(one.Name)),
             cancellationToken);
         var places = new FolderPlaces(_node, report, history, listed);
         await places.ArrangeAsync(folders, here.Folders, cancellationToken);
+        await new ShareImport(client, _node, report, source).RunAsync(listed, marks, cancellationToken);
         var (behind, isChanged) = (0L, false);
         foreach (var folder in listed)
         {
@@ -69,7 +72,9 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
     public static async Task CountAsync(
         IReadOnlyList<SourceFolder> folders, ImportReport report, CancellationToken cancellationToken)
     {
-        foreach (var folder in await ListAsync(folders, report, cancellationToken))
+        var listed = await ListAsync(folders, report, cancellationToken);
+        await ShareImport.CountAsync(listed, report, cancellationToken);
+        foreach (var folder in listed)
         {
             var before = report.Imported;
             ImportRun.Count(folder.Source, folder.Messages, report);

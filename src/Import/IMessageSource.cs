@@ -1,3 +1,5 @@
+using MailCluster.Import.Acls;
+
 namespace MailCluster.Import;
 
 /// <summary>One folder of another server's mailbox. It returns messages in the order to import them.</summary>
@@ -61,6 +63,11 @@ internal interface IMessageSource
     /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
     Task<IReadOnlyList<SourceMessage>> WithUniqueIdsAsync(
         IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.FromResult(messages);
+
+    /// <summary>Returns the folder's access control list, or null if the source does not have such lists.</summary>
+    /// <exception cref="SourceFault">The server no longer answers.</exception>
+    /// <exception cref="FolderFault">The list cannot be read.</exception>
+    Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) => Task.FromResult<List<AclEntry>?>(null);
 
     /// <exception cref="SourceFault">The source cannot be read or has the wrong format.</exception>
     IEnumerable<SourceMessage> Read();

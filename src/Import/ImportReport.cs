@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using MailCluster.Import.Acls;
 
 namespace MailCluster.Import;
 
@@ -96,6 +97,13 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
 
     /// <summary>The user's Sieve scripts.</summary>
     public List<ImportedScript> Scripts { get; } = [];
+
+    /// <summary>The rights on folders that this run has granted, changed or ended.</summary>
+    public List<ImportedShare> Shares { get; } = [];
+
+    /// <summary>The addresses here by the logins on the old server, for the users that its ACLs name.</summary>
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, string> MailboxesByLogin { get; set; } = new Dictionary<string, string>();
 
     public long SkippedCount { get; private set; }
 

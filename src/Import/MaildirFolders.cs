@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using MailCluster.Import.Acls;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -19,15 +20,17 @@ internal static partial class MaildirFolders
     /// <param name="ids">
     /// The format of the inbox's POP3 unique-ids, which is passed to <see cref="MaildirSource"/>.
     /// </param>
+    /// <param name="isPublic">The root is that of a public namespace, which need not have an inbox.</param>
     /// <exception cref="SourceFault">The Maildir cannot be read.</exception>
-    public static IReadOnlyList<SourceFolder> Open(string root, UniqueIdFormat? ids)
+    public static IReadOnlyList<SourceFolder> Open(string root, UniqueIdFormat? ids, bool isPublic = false)
     {
-        var inbox = new MaildirSource(root, ids);
+        var inbox = isPublic && !IsFolder(root) ? null : new MaildirSource(root, ids);
+        var omissions = new Omissions();
         try
         {
             var subscribed = ReadSubscriptions(root);
             List<(SourceFolder, bool, bool)> claims = [];
-            foreach (var (path, levels) in Find(root, "", 0, inbox)
+            foreach (var (path, levels) in Find(root, "", 0, omissions)
                 .OrderBy(static folder => SourceFolder.NameOf(folder.Levels), StringComparer.Ordinal))
             {
                 var (name, messages) = (SourceFolder.NameOf(levels), new MaildirSource(root, null, path));
@@ -37,7 +40,17 @@ internal static partial class MaildirFolders
                 claims.Add((source, false, source.SpecialUse is not null && HasMessages(Path.Combine(root, path))));
             }
 
-            return [new SourceFolder(FolderName.Inbox, null, true, inbox), .. SourceFolder.WithBestUses(claims)];
+            if (isPublic && File.Exists(Path.Combine(root, DovecotAclFile.FileName)))
+            {
+                omissions.Warnings.Add($"the root's {DovecotAclFile.FileName} was not applied to the folders below.");
+            }
+
+            var folders = SourceFolder.WithBestUses(claims);
+            var first = inbox ?? (folders is [{ Messages: MaildirSource other }, ..] ? other
+                : throw new SourceFault($"{root} has no folders."));
+            first.Warn(omissions.Warnings);
+            first.HidesMessages = omissions.HidesMessages;
+            return inbox is null ? folders : [new SourceFolder(FolderName.Inbox, null, true, inbox), .. folders];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -82,9 +95,8 @@ internal static partial class MaildirFolders
         .Any(sign => Path.Exists(Path.Combine(directory, sign)));
 
     /// <param name="below">The path relative to the root; empty for the root itself.</param>
-    /// <param name="inbox">Receives the warnings about directories that are left out.</param>
     private static IEnumerable<(string Path, string[] Levels)> Find(
-        string root, string below, int level, MaildirSource inbox)
+        string root, string below, int level, Omissions omissions)
     {
         foreach (var folder in Directory.EnumerateDirectories(Path.Combine(root, below)))
         {
@@ -98,8 +110,8 @@ internal static partial class MaildirFolders
 
             if (WhyLeftOut(folder, isDotted, level) is { } reason)
             {
-                inbox.Warn([$"the directory {path} was left out: {reason}."]);
-                inbox.HidesMessages |= !Directory.Exists(folder);
+                omissions.Warnings.Add($"the directory {path} was left out: {reason}.");
+                omissions.HidesMessages |= !Directory.Exists(folder);
                 continue;
             }
 
@@ -108,7 +120,7 @@ internal static partial class MaildirFolders
                 yield return (path, Decode(isDotted ? name.Split('.') : path.Split(Path.DirectorySeparatorChar)));
             }
 
-            foreach (var deeper in isDotted ? [] : Find(root, path, level + 1, inbox))
+            foreach (var deeper in isDotted ? [] : Find(root, path, level + 1, omissions))
             {
                 yield return deeper;
             }
@@ -117,9 +129,19 @@ internal static partial class MaildirFolders
 
     private static string? WhyLeftOut(string folder, bool isDotted, int level) =>
         !Directory.Exists(folder) ? "its name is not in UTF-8, or it was renamed meanwhile"
+        : new DirectoryInfo(folder).LinkTarget is not null && File.Exists(Path.Combine(folder, "dovecot-shared"))
+            ? "it is a link to a shared folder. Import it with its owner, or as a public folder"
         : level >= DepthMax ? $"it is more than {DepthMax} levels deep"
         : isDotted && level > 0 ? "it starts with a dot but is not at the top of the Maildir"
         : isDotted && !IsFolder(folder) && Directory.EnumerateFileSystemEntries(folder).Any()
             ? "it has neither \"cur\" nor \"new\""
         : null;
+
+    /// <summary>The directories that were left out. The first folder reports them.</summary>
+    private sealed class Omissions
+    {
+        public List<string> Warnings { get; } = [];
+
+        public bool HidesMessages { get; set; }
+    }
 }

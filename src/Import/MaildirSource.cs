@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Admin.Exports;
+using MailCluster.Import.Acls;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -13,7 +14,7 @@ internal sealed class MaildirSource : IMessageSource
     /// <summary>Files of other mail servers whose content is not imported, and what they hold.</summary>
     private static readonly (string File, string Content)[] Unread =
     [
-        ("dovecot-acl", "other users' access rights"), ("courierimapacl", "other users' access rights"),
+        ("courierimapacl", "other users' access rights"),
         ("courierimapuiddb", "Courier's UIDs"), ("courierimapkeywords", "Courier's keywords"),
         ("courierpop3dsizelist", "Courier's POP3 unique-ids"),
     ];
@@ -117,6 +118,9 @@ internal sealed class MaildirSource : IMessageSource
                 .Where(Directory.Exists).Sum(place => Directory.EnumerateFiles(place).Count());
         }
     }
+
+    public Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<List<AclEntry>?>(DovecotAclFile.Read(_folder));
 
     public void Warn(IEnumerable<string> warnings) => _warnings.AddRange(warnings);
 

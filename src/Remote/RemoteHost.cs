@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Outbound;
 using MailCluster.Remote.Dns;
+using MailCluster.Remote.Feedback;
 using MailCluster.Remote.OAuth;
 using MailCluster.Shared;
 
@@ -63,7 +64,11 @@ public sealed record RemoteLogin(string User, string Password, string? Mechanism
 /// </param>
 public sealed record RemoteHost(
     string Name, int Port, ImmutableArray<IPAddress> Addresses, TlsDemand Tls, RemoteLogin? Login = null,
-    bool IsTlsFromStart = false, bool IsNameTrusted = false);
+    bool IsTlsFromStart = false, bool IsNameTrusted = false)
+{
+    /// <summary>Null unless sessions with this host are counted for TLS reports.</summary>
+    internal TlsPolicy? Reported { get; init; }
+}
 
 public abstract record RouteAnswer
 {

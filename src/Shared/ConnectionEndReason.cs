@@ -50,4 +50,10 @@ public enum ConnectionEndReason
 
     /// <summary>The password with which the session logged in was changed or revoked.</summary>
     LoginRevoked,
+
+    /// <summary>The session used another user's mailbox or folder, and lost rights to it.</summary>
+    AccessWithdrawn,
+
+    /// <summary>The session used another user's mailbox, and the store was unavailable to check its rights.</summary>
+    AccessUnchecked,
 }

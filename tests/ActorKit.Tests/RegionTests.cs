@@ -21,9 +21,9 @@ namespace MailCluster.ActorKit.Tests;
 /// <summary>Two nodes that share the 128 shards evenly.</summary>
 public sealed class TwoNodes : IAsyncLifetime
 {
-    private readonly MemoryClusterStore _tables = new();
+    public TwoNodes() => (One, Two) = (new("one", Tables, Mail), new("two", Tables, Mail));
 
-    public TwoNodes() => (One, Two) = (new("one", _tables, Mail), new("two", _tables, Mail));
+    internal MemoryClusterStore Tables { get; } = new();
 
     internal MemoryMailStore Mail { get; } = new();
 
@@ -35,6 +35,11 @@ public sealed class TwoNodes : IAsyncLifetime
     {
         await One.StartAsync();
         await Two.StartAsync();
+        await UntilBalancedAsync();
+    }
+
+    public async Task UntilBalancedAsync()
+    {
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while (!new[] { One, Two }.All(node => node.Links.Region is not null && node.ShardGroups == 64

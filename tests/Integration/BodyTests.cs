@@ -101,7 +101,7 @@ public sealed class BodyTests(ITestOutputHelper output)
         const int Octets = 150_000_000;
         const int Chunk = 1_000_000;
         using Workplace workplace = new();
-        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        NodeSettings settings = new(workplace) { SeedUsers = 1, HasOwnProcess = true };
         settings.Gateway["MaxMessageSize"] = 200_000_000;
         using Node node = Node.Start(settings);
         string small = Convey(node, 8 * Chunk, Chunk, out string smallBack); // warms up the JIT and the buffers

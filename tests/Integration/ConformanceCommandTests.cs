@@ -85,13 +85,14 @@ public sealed class ConformanceCommandTests
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         settings.Gateway["ConnectionTimeout"] = "00:00:08";
         settings.Gateway["ConnectionInactivityTimeout"] = "00:00:03";
-        settings.Pop3["PreAuthenticatedConnectionTimeout"] = "00:00:02";
+        // The first TLS login of a new node and a new client must fit into this time, also on a busy machine.
+        settings.Pop3["PreAuthenticatedConnectionTimeout"] = "00:00:07";
         settings.Pop3["AuthenticatedConnectionTimeout"] = "00:00:03";
         using Node node = Node.Start(settings);
 
         Dictionary<string, JsonElement> rows = Judge(
             node,
-            ["--connection-time", "8", "--idle", "3", "--pop3-idle", "2", "--pop3-idle-logged-on", "3", "--only",
+            ["--connection-time", "8", "--idle", "3", "--pop3-idle", "7", "--pop3-idle-logged-on", "3", "--only",
                 .. Timers]);
 
         Assert.Equal(Timers, rows.Keys);

@@ -13,7 +13,7 @@ public sealed class DrainTests
     public void An_open_transaction_is_finished_the_next_MAIL_gets_421_and_nobody_new_is_let_in()
     {
         using Workplace workplace = new();
-        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        NodeSettings settings = new(workplace) { SeedUsers = 1, HasOwnProcess = true };
         using Node node = Node.Start(settings);
         using Dialogue inData = Dialogue.Smtp(node.Smtp);
         inData.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
@@ -48,7 +48,7 @@ public sealed class DrainTests
     public void A_client_that_does_not_finish_is_ended_with_421_at_the_end_of_DrainTimeout()
     {
         using Workplace workplace = new();
-        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        NodeSettings settings = new(workplace) { SeedUsers = 1, HasOwnProcess = true };
         settings.Root["Node"]!["DrainTimeout"] = "00:00:02";
         using Node node = Node.Start(settings);
         node.Deliver(1, "Subject: to be kept\r\n\r\nbody\r\n");
@@ -70,7 +70,7 @@ public sealed class DrainTests
     public void A_single_node_closes_an_idle_POP3_session_but_waits_for_one_that_has_deleted_mail()
     {
         using Workplace workplace = new();
-        NodeSettings settings = new(workplace) { SeedUsers = 2 };
+        NodeSettings settings = new(workplace) { SeedUsers = 2, HasOwnProcess = true };
         settings.Root["Node"]!["DrainTimeout"] = "00:10:00";
         using Node node = Node.Start(settings);
         node.Deliver(1, "Subject: fetched\r\n\r\nbody\r\n");

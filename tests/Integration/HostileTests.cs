@@ -19,7 +19,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     public void A_command_of_100_MB_without_a_line_end_gets_one_error_and_the_session_goes_on()
     {
         using Workplace workplace = new();
-        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2 });
+        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2, HasOwnProcess = true });
         byte[] block = new byte[1_000_000];
         block.AsSpan().Fill((byte)'A');
         using Dialogue flood = Dialogue.Smtp(node.Smtp);
@@ -54,7 +54,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     public void A_line_of_100_MB_inside_a_message_is_refused_by_size_and_the_session_goes_on()
     {
         using Workplace workplace = new();
-        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2 });
+        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2, HasOwnProcess = true });
         byte[] block = new byte[1_000_000];
         block.AsSpan().Fill((byte)'A');
         using Dialogue flood = Dialogue.Smtp(node.Smtp);
@@ -88,7 +88,7 @@ public sealed class HostileTests(ITestOutputHelper output)
     public void One_hundred_connections_with_endless_lines_take_at_most_256_KiB_each(string kind)
     {
         using Workplace workplace = new();
-        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2 });
+        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 2, HasOwnProcess = true });
         // Warm up the JIT and the buffer pools.
         List<Dialogue> first = Attack(node, kind, Connections / 4);
         AssertServed(node);

@@ -31,7 +31,7 @@ public sealed class ImapClientTests(ImapNode fixture) : IClassFixture<ImapNode>
             assert "LOGINDISABLED" not in m.capabilities, m.capabilities
             ok(m.login("{Node.User(user)}", "{Node.Password(user)}"))
             assert len(ok(m.list())) == 6 and len(ok(m.lsub())) == 6
-            assert ok(m.namespace()) == [b'(("" "/")) NIL NIL']
+            assert ok(m.namespace()) == [b'(("" "/")) (("Other Users/" "/")) NIL']
             ok(m.create("Work/Old")); ok(m.subscribe("Work/Old")); ok(m.unsubscribe("Work/Old"))
             letter = b"From: a@b.test\r\nSubject: one\r\nDate: Mon, 7 Feb 1994 21:52:25 -0800\r\n\r\nhello\r\n"
             ok(m.append("Work/Old", "(\\Seen $Label1)", imaplib.Time2Internaldate(1e9), letter))

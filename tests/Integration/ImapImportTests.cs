@@ -215,14 +215,19 @@ public sealed class ImapImportTests : IDisposable
         const string Prefix = "mailcluster import imap --from mail.old.test ";
         List<string> commands = [.. File.ReadLines(Path.Combine(Programs.Root, "docs/import.md"))
             .Select(line => line.Trim()).Where(line => line.StartsWith(Prefix, StringComparison.Ordinal))];
-        Assert.Equal(3, commands.Count);
+        Assert.Equal(4, commands.Count);
+        node.Admin("shared-mailbox", "add", "public@example.test");
         foreach (string command in commands)
         {
             string[] words = command[Prefix.Length..]
                 .Replace("alice@example.test", Node.User(1), StringComparison.Ordinal)
                 .Replace("accounts.csv", list, StringComparison.Ordinal).Split(' ');
             ToolResult result = Tool.Try(ImportStart(node, dovecot, words, isOne: false), null);
-            Assert.True(result.ExitCode == 0, $"{command}\n{result.Output}");
+
+            // This Dovecot has no public folders. AclImportTests imports some with the same options.
+            bool isExpected = !words.Contains("--public") ? result.ExitCode == 0
+                : result.Output.Contains("shows this user no public folders", StringComparison.Ordinal);
+            Assert.True(isExpected, $"{command}\n{result.Output}");
         }
 
         AssertSame(dovecot, node, Node.User(1));

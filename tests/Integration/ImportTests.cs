@@ -254,8 +254,9 @@ public sealed class ImportTests : IDisposable
         List<string> commands = [.. File.ReadLines(Path.Combine(Programs.Root, "docs/import.md"))
             .Select(line => line.Trim()).Where(line => line.StartsWith(Prefix, StringComparison.Ordinal)
                 && !line.StartsWith($"{Prefix}imap", StringComparison.Ordinal))];
-        Assert.Equal(6, commands.Count);
-        foreach (string command in commands)
+        Assert.Equal(7, commands.Count);
+        string ofPublic = commands.Single(command => command.Contains(" --public ", StringComparison.Ordinal));
+        foreach (string command in commands.Where(command => command != ofPublic))
         {
             string[] words = command[Prefix.Length..]
                 .Replace("/var/vmail/example.test/alice/Maildir", dovecot.Maildir(user), StringComparison.Ordinal)
@@ -265,6 +266,14 @@ public sealed class ImportTests : IDisposable
         }
 
         Assert.Equal(6, Count(node));
+
+        Directory.CreateDirectory(_workplace.File("public/.news/cur"));
+        _workplace.Write("public/.news/cur/1.old:2,", "Subject: news\n\nhello\n");
+        _workplace.Write("public/.news/dovecot-acl", "anyone lr\n");
+        node.Admin("shared-mailbox", "add", "public@example.test");
+        node.Admin(ofPublic.Replace("/var/mail/public", _workplace.File("public"), StringComparison.Ordinal)
+            .Split(' ')[1..]);
+        Assert.Contains("news", node.Admin("share", "list", user, "--received"), StringComparison.Ordinal);
     }
 
     private static void FillMaildir(Dovecot dovecot, string user)

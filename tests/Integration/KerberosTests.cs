@@ -119,6 +119,24 @@ public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<
         Assert.Contains(isAllowed ? "235 2.7.0 " : "535 5.7.8 ", result.Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_member_names_a_shared_mailbox_as_the_authorization_identity()
+    {
+        Tool.Require("gsasl");
+        Node.Admin("shared-mailbox", "add", "info@example.test");
+        Node.Admin("shared-mailbox", "add-member", "info@example.test", Node.User(2));
+
+        Assert.Contains("235 2.7.0 ", LogIn("user0002"), StringComparison.Ordinal);
+        Assert.Contains("535 5.7.8 ", LogIn("user0001"), StringComparison.Ordinal);
+
+        string LogIn(string user) => Tool.Try(
+            Kdc.With(
+                Login(user), "gsasl", "--smtp", "--no-starttls", $"--connect={Node.Endpoint("plain")}",
+                "--mechanism=GSSAPI", "--service=smtp", $"--hostname={Kdc.ServerHost}",
+                "--authorization-id=info@example.test"),
+            null).Output;
+    }
+
     private CurlLogin As(string user) =>
         new(fixture.Workplace, Node, "GSSAPI", $"{user}@{Kdc.Realm}:", Login(user));
 

@@ -43,7 +43,10 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
         {
             if (RestartedId(cluster) is { } restarted && restarted != killed)
             {
-                Process.GetProcessById(restarted).Kill();
+                // The next cluster uses the same address and port.
+                using Process process = Process.GetProcessById(restarted);
+                process.Kill();
+                Until.True(() => process.HasExited, "the restarted node has exited");
             }
         }
     }

@@ -98,7 +98,7 @@ public sealed class Pop3SessionTests(ITestOutputHelper output)
         const int Readers = 200;
         const int KiBPerConnection = 256;
         using Workplace workplace = new();
-        NodeSettings settings = new(workplace) { SeedUsers = 1 };
+        NodeSettings settings = new(workplace) { SeedUsers = 1, HasOwnProcess = true };
         settings.Gateway["MaxMessageSize"] = 64 * 1024 * 1024;
         settings.Pop3["AuthenticatedConnectionTimeout"] = "00:00:05";
         using Node node = Node.Start(settings);

@@ -22,7 +22,7 @@ public sealed class QuotaTests
         node.Deliver(1, Letter("first", 3000));
         long used = Quota(node, Node.User(1)).GetProperty("usedOctets").GetInt64();
         Assert.Equal(node.Mailbox(1).Sum(message => message.Octets.LongLength), used);
-        Admin(node, "quota", "set", Node.User(1), "--storage", $"{used + 1000}", "--warning", "none");
+        node.Admin("quota", "set", Node.User(1), "--storage", $"{used + 1000}", "--warning", "none");
 
         using (Dialogue smtp = Dialogue.Smtp(node.Smtp))
         {
@@ -51,11 +51,11 @@ public sealed class QuotaTests
             Rcpt(smtp, 1, "", "250");
         }
 
-        Admin(node, "quota", "set", "example.test", "--storage", "0");
+        node.Admin("quota", "set", "example.test", "--storage", "0");
         using Dialogue again = Dialogue.Smtp(node.Smtp);
         Rcpt(again, 2, "", "552 5.2.2");
         Rcpt(again, 1, "", "250");
-        Admin(node, "quota", "set", Node.User(2), "--storage", "none");
+        node.Admin("quota", "set", Node.User(2), "--storage", "none");
         Rcpt(again, 2, "", "250");
     }
 
@@ -88,7 +88,7 @@ public sealed class QuotaTests
         NodeSettings settings = new(workplace) { SeedUsers = 1 };
         using (Node node = Node.Start(settings))
         {
-            Admin(node, "quota", "set", "example.test", "--storage", "20K", "--warning", "50");
+            node.Admin("quota", "set", "example.test", "--storage", "20K", "--warning", "50");
             node.Deliver(1, Letter("first", 6000));
             Assert.Single(node.Mailbox(1));
             node.Deliver(1, Letter("second", 6000));
@@ -144,7 +144,7 @@ public sealed class QuotaTests
         using Node again = Node.Start(settings);
         using Dialogue pop3 = Dialogue.Pop3(again.Pop3, Node.User(1), Node.Password(1));
         Assert.StartsWith("+OK 2 ", pop3.Ask("STAT"), StringComparison.Ordinal);
-        Admin(again, "quota", "set", "--tenant", "demo", "--retention", "30");
+        again.Admin("quota", "set", "--tenant", "demo", "--retention", "30");
         Until.True(() => again.Log.Contains("Retention removed 1 messages from 1 mailboxes", StringComparison.Ordinal),
             "the sweep has removed it");
 
@@ -171,8 +171,5 @@ public sealed class QuotaTests
         $"Subject: {subject}\r\n\r\n{string.Concat(Enumerable.Repeat(new string('x', 48) + "\r\n", octets / 50))}";
 
     private static JsonElement Quota(Node node, string name) =>
-        JsonDocument.Parse(Admin(node, "quota", "show", name, "--json")).RootElement.Clone();
-
-    private static string Admin(Node node, params string[] arguments) =>
-        Tool.Run(Programs.MailCluster, [.. arguments, "--config", node.Configuration, "--url", node.Http.ToString()]);
+        JsonDocument.Parse(node.Admin("quota", "show", name, "--json")).RootElement.Clone();
 }

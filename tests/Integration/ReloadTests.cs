@@ -99,6 +99,7 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
 
         Root["Outbound"]!["Routes"] = JsonNode.Parse($$"""[{ "Domain": "routed.test", "Hosts": ["{{smartHost}}"] }]""");
         Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = 2;
+        Root["Outbound"]!["MaxRecipientsPerUserAndDay"] = 2; // in case the test crosses a full hour
         Reload();
 
         Submission.Send(Node, 2, Letter, "second@routed.test");

@@ -52,19 +52,19 @@ public sealed class SpoolTests
 
         using Node again = Node.Start(settings);
         string id = Assert.Single(Queue(again)).GetProperty("id").GetString()!;
-        Assert.Contains("could not be loaded", Admin(again, "queue", "show", id), StringComparison.Ordinal);
+        Assert.Contains("could not be loaded", again.Admin("queue", "show", id), StringComparison.Ordinal);
         again.Deliver(1, "Subject: later\r\n\r\nbody\r\n");
         Assert.Equal(2, Queue(again).Count);
         Assert.Single(Queue(again, "--limit", "1"));
         Assert.Single(Queue(again, "--after", id));
 
-        Admin(again, "queue", "retry", id); // before the repair, which may let the message leave the queue
+        again.Admin("queue", "retry", id); // before the repair, which may let the message leave the queue
         Mend(settings);
-        Admin(again, "queue", "retry", "--all");
+        again.Admin("queue", "retry", "--all");
         Until.True(() => Queue(again).Count == 0, "the queue is empty");
         Assert.Equal(["both", "later"], Subjects(again, 1).Order());
         Assert.Equal(2, Subjects(again, 2).Count);
-        Assert.Equal(1, TryAdmin(again, "queue", "show", id).ExitCode);
+        Assert.Equal(1, AdminCommand.Try(again, "queue", "show", id).ExitCode);
     }
 
     [Theory]
@@ -128,11 +128,11 @@ public sealed class SpoolTests
         using Node node = Node.Start(settings);
         Break(settings);
         node.Deliver(1, "Subject: orphan\r\n\r\nbody\r\n");
-        Admin(node, "user", "remove", Node.User(1));
-        Admin(node, "queue", "retry", "--all");
+        node.Admin("user", "remove", Node.User(1));
+        node.Admin("queue", "retry", "--all");
         Until.True(() => Queue(node)[0].GetProperty("nextAttempt").ValueKind == JsonValueKind.Null, "it is given up");
         Assert.Equal("the mailbox was removed", Queue(node)[0].GetProperty("lastError").GetString());
-        Assert.Contains("given up", Admin(node, "queue", "list"), StringComparison.Ordinal);
+        Assert.Contains("given up", node.Admin("queue", "list"), StringComparison.Ordinal);
     }
 
     private static async Task<string> MetricsAsync(Node node)
@@ -179,23 +179,11 @@ public sealed class SpoolTests
 
     private static List<JsonElement> Queue(Node node, params string[] words)
     {
-        using JsonDocument list = JsonDocument.Parse(Admin(node, ["queue", "list", "--json", .. words]));
+        using JsonDocument list = JsonDocument.Parse(node.Admin(["queue", "list", "--json", .. words]));
         return [.. list.RootElement.EnumerateArray().Select(row => row.Clone())];
     }
 
     private static List<string> Subjects(Node node, int user) =>
         [.. node.Mailbox(user).Select(message => message.Text.Split("\r\n")
             .First(line => line.StartsWith("Subject: ", StringComparison.Ordinal))["Subject: ".Length..])];
-
-    private static string Admin(Node node, params string[] words)
-    {
-        ToolResult result = TryAdmin(node, words);
-        Assert.True(result.ExitCode == 0, result.Output);
-        return result.Output;
-    }
-
-    private static ToolResult TryAdmin(Node node, params string[] words) => Tool.Try(
-        new ProcessStartInfo(
-            Programs.MailCluster, [.. words, "--config", node.Configuration, "--url", node.Http.ToString()]),
-        null);
 }

@@ -2,7 +2,6 @@ using MailCluster.Actors;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Smtp;
@@ -108,7 +107,7 @@ internal sealed class FolderClients(World world)
         var (folders, mailbox) = (node.Parts!.Folders, chance.Of(world.Mailboxes));
         SelectedFolder? folder = null;
         node.Process.Enter(
-            () => folder = new(folders, _marks, mailbox, new ImapEffect.OpenFolder(FolderId.Inbox, IsReadOnly: true)));
+            () => folder = new(folders, _marks, mailbox, FolderId.Inbox, isReadOnly: true));
         return new(node, node.Process, node.Parts, mailbox, folder!);
     }
 

@@ -19,6 +19,8 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
     private readonly SortedDictionary<long, (long Mailbox, long Body)> _spool = [];
     private readonly Dictionary<ShardEpoch, NodePeer> _writers = [];
 
+    public MoveLedger Moves => field ??= new((body, mailbox) => _messages[body.Value].To.Contains(mailbox));
+
     public int Delivered { get; private set; }
 
     public int Spooled { get; private set; }
@@ -233,13 +235,15 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
                 "I4", $"Mailbox {insert.Mailbox.Value} gave {insert} after number {box.LastNumber}.");
         }
 
-        if (!_messages.TryGetValue(insert.Body.Value, out var message) || !message.To.Contains(insert.Mailbox))
+        var isMoved = Moves.Inserted(insert.Body, insert.Mailbox);
+        if (!_messages.TryGetValue(insert.Body.Value, out var message)
+            || !(isMoved || message.To.Contains(insert.Mailbox)))
         {
             throw new InvariantBrokenException(
                 "I9", $"Message {insert.Body.Value} is in mailbox {insert.Mailbox.Value}, to which it was not sent.");
         }
 
-        if (!message.In.TryAdd(insert.Mailbox.Value, number))
+        if (!isMoved && !message.In.TryAdd(insert.Mailbox.Value, number))
         {
             throw new InvariantBrokenException(
                 "I2", $"Message {insert.Body.Value} is in mailbox {insert.Mailbox.Value} twice.");
@@ -263,7 +267,8 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         box.ModSeq = delete.ModSeq.Value;
         foreach (var number in delete.Numbers)
         {
-            if (!box.Marked.Contains(number.Value) || !box.Present.Remove(number.Value))
+            if (!(box.Marked.Contains(number.Value) || Moves.Removed(delete.Mailbox, number))
+                || !box.Present.Remove(number.Value))
             {
                 throw new InvariantBrokenException(
                     "I5", $"Message {number.Value} of mailbox {delete.Mailbox.Value} was removed and not marked.");

@@ -24,4 +24,7 @@ internal enum Planted
 
     /// <summary>The store commits a repeated write again.</summary>
     IgnoredKeys,
+
+    /// <summary>A move between mailboxes removes the original before it makes the copy.</summary>
+    MoveRemovesFirst,
 }

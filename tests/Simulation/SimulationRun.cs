@@ -10,17 +10,21 @@ internal static class SimulationRun
     /// <summary>The virtual time after which an unanswered request is considered stuck.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
+    /// <summary>With every fourth seed, clients also move messages between mailboxes.</summary>
     public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None) =>
-        Of(seed, new World(seed, trace, planted), static world => world.Faults.RunAsync(world.Chance.Split()));
+        Of(
+            seed, new World(seed, trace, planted), static world => world.Faults.RunAsync(world.Chance.Split()),
+            movers: seed % 4 == 1 ? 2 : 0);
 
     /// <param name="disturb">Runs beside the clients.</param>
     /// <param name="startsBalanced">If true, clients start only when the nodes have their shards.</param>
-    public static RunResult Of(ulong seed, World world, Func<World, Task> disturb, bool startsBalanced = false)
+    public static RunResult Of(
+        ulong seed, World world, Func<World, Task> disturb, bool startsBalanced = false, int movers = 0)
     {
         Exception? failure = null;
         try
         {
-            world.Scheduler.Run(() => WatchAsync(world, LiveAsync(world, disturb, startsBalanced)));
+            world.Scheduler.Run(() => WatchAsync(world, LiveAsync(world, disturb, startsBalanced, movers)));
         }
         catch (Exception thrown)
         {
@@ -47,7 +51,7 @@ internal static class SimulationRun
         }
     }
 
-    private static async Task LiveAsync(World world, Func<World, Task> disturb, bool startsBalanced)
+    private static async Task LiveAsync(World world, Func<World, Task> disturb, bool startsBalanced, int movers)
     {
         var chance = world.Chance;
         for (var i = 0; i < world.Plan.Nodes; i++)
@@ -74,6 +78,7 @@ internal static class SimulationRun
         Start(world.Plan.Callers, world.Clients.CallAsync);
         Start(2, world.FolderClients.WorkAsync);
         Start(1, world.FolderClients.IdleAsync);
+        Start(movers, new MovingClients(world).WorkAsync);
         await disturb(world);
         await world.Faults.HealAsync();
         await Task.WhenAll(clients);

@@ -31,6 +31,7 @@ public sealed class SimulationTests
         Assert.True(summary.Totals["delivered"] > 20 * seeds && summary.Totals["spooled"] > 10 * seeds);
         Assert.True(summary.Totals["removed"] > 5 * seeds && summary.Totals["refused"] > 2 * seeds);
         Assert.True(summary.Totals["folder reads"] > 20 * seeds && summary.Totals["flag changes"] > 2 * seeds);
+        Assert.True(summary.Totals["moves"] > 2 * seeds && summary.Totals["failed moves"] > seeds / 10);
     }
 
     /// <summary>In these runs, a mailbox changes between two subscriptions.</summary>
@@ -55,6 +56,7 @@ public sealed class SimulationTests
     [InlineData("SpoolClaimedTwice", "I2")]
     [InlineData("BodyTakenTwice", "I2")]
     [InlineData("TrustedNotifications", "I11")]
+    [InlineData("MoveRemovesFirst", "I1")]
     public void A_planted_bug_is_found(string name, string invariant)
     {
         var planted = Enum.Parse<Planted>(name);

@@ -6,6 +6,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Testing;
@@ -320,6 +321,14 @@ public sealed class ImapTranscriptPeer : ITranscriptPeer
                 break;
             case ImapEffect.WriteAnnotations write:
                 Annotate(write.Folder?.Id ?? default, write.Entries);
+                break;
+            case ImapEffect.ReadAcl:
+                Answer<Grant[]>([new(default, default, "$a team", AccessRights.Writer)]);
+                break;
+            case ImapEffect.WriteAcl write:
+                var rights = RightsText.Format(write.Rights.Of(AccessRights.Reader));
+                _output.Add($"E: WriteAcl {write.Identifier} {(rights.Length > 0 ? rights : "none")}");
+                Answer(new MailboxChanged(ChangeOutcome.Done));
                 break;
             case ImapEffect.ShowQuota:
                 Answer(new QuotaShown(5000, 1024 * 1024));

@@ -77,6 +77,13 @@ webmail:
   podNetworks: []
   storageSize: 1Gi
 
+# rspamd with Redis, which scans incoming mail and learns from users (docs/junk.md). It needs networkPolicy.enabled.
+rspamd:
+  enabled: false
+  image: rspamd/rspamd:3.11.1
+  redisImage: redis:7.2.10-bookworm
+  storageSize: 1Gi
+
 autoscaling:
   # Scales by the number of connections, which prometheus-adapter must provide (deploy/prometheus/adapter.yml). Without
   # the adapter, the number of nodes is only kept between minReplicas and maxReplicas.

@@ -1,18 +1,16 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Resolves recipient addresses and login names. Results from the store are kept in bounded caches, including negative
-/// results. A directory change invalidates the entries of its domain, and all entries expire after
-/// <see cref="AccountOptions.NameLifetime"/>.
+/// Resolves recipient addresses and login names. It reads the store through a <see cref="DirectoryCache"/>.
 /// </summary>
 public sealed class AccountDirectory : IDisposable
 {
@@ -24,21 +22,14 @@ public sealed class AccountDirectory : IDisposable
     private readonly IDirectoryStore _store;
     private readonly AccountOptions _options;
     private readonly AccountMetrics _metrics;
-    private readonly BoundedCache<AddressName, NameEntry> _names;
-    private readonly BoundedCache<string, DomainRecord?> _domains;
-
-    // Entry 0 has the first two domains in name order, and entry 1 the host's first domain.
-    private readonly BoundedCache<int, ImmutableArray<DomainRecord>> _first;
+    private readonly DirectoryCache _cache;
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
     {
         _store = store;
         _options = options;
         _metrics = metrics;
-        _names = new(options.NameCacheEntries, options.NameLifetime, time);
-        _domains = new(options.DomainCacheEntries, options.NameLifetime, time);
-        _first = new(4, options.NameLifetime, time);
-        store.Changed += Drop;
+        _cache = new(store, options, time, metrics);
     }
 
     /// <summary>
@@ -50,25 +41,31 @@ public sealed class AccountDirectory : IDisposable
     /// <param name="domain">
     /// Null for "RCPT TO:&lt;postmaster&gt;", which means the postmaster of the host's first domain in name order.
     /// </param>
-    public async ValueTask<RecipientVerdict> ResolveAsync(
-        string localPart, string? domain, CancellationToken cancellationToken)
+    public ValueTask<RecipientVerdict> ResolveAsync(
+        string localPart, string? domain, CancellationToken cancellationToken) =>
+        ResolveAsync(localPart, domain, null, cancellationToken);
+
+    /// <summary>Resolves the recipient of a message, without the groups that do not admit its sender.</summary>
+    /// <param name="sender">Null only to find out where an address leads. Mail must not be sent there then.</param>
+    internal async ValueTask<RecipientVerdict> ResolveAsync(
+        string localPart, string? domain, ProvedSender? sender, CancellationToken cancellationToken)
     {
         try
         {
             if (domain is null)
             {
                 return localPart.Equals(AddressName.Postmaster, StringComparison.OrdinalIgnoreCase)
-                    ? await FirstPostmasterAsync(cancellationToken)
+                    ? await FirstPostmasterAsync(sender, cancellationToken)
                     : Unknown;
             }
 
-            if (await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is null)
+            if (await _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken) is null)
             {
                 return NotLocal;
             }
 
             return AddressName.TryFold(localPart, domain, out var name)
-                ? await ResolveAsync(name, localPart, cancellationToken)
+                ? await ResolveAsync(name, localPart, sender, cancellationToken)
                 : Unknown;
         }
         catch (StoreUnavailableException)
@@ -79,16 +76,23 @@ public sealed class AccountDirectory : IDisposable
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> IsOursAsync(string domain, CancellationToken cancellationToken) =>
-        await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is not null;
+        await _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken) is not null;
 
     /// <summary>Returns the tenant that owns the domain, or null if the domain is not hosted here.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<TenantId?> FindTenantAsync(string domain, CancellationToken cancellationToken) =>
-        (await FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;
+        (await _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken))?.Tenant;
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal ValueTask<DomainRecord?> FindHostedAsync(string domain, CancellationToken cancellationToken) =>
-        FindDomainAsync(DomainName.Fold(domain), cancellationToken);
+        _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken);
+
+    /// <summary>Returns whether the domain is hosted here, and has no user or alias with exactly this name.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> IsUnusedAsync(SmtpPath path) =>
+        AddressName.TryFold(path.LocalPart, path.Domain ?? "", out var name)
+        && await _cache.FindDomainAsync(name.Domain, CancellationToken.None) is { IsTenantSuspended: false }
+        && await _cache.FindNameAsync(name, CancellationToken.None) is { Account: null, Alias: null };
 
     /// <summary>
     /// Finds the account for a login name. The name must be a full address; a bare local part works only if exactly one
@@ -100,24 +104,24 @@ public sealed class AccountDirectory : IDisposable
     {
         if (!user.Contains('@'))
         {
-            var first = await FirstDomainsAsync(cancellationToken);
+            var first = await _cache.FirstDomainsAsync(cancellationToken);
             if (first.Length != 1)
             {
                 return null;
             }
 
             return AddressName.TryFold(user, first[0].Name, out var bare)
-                ? (await FindNameAsync(bare, cancellationToken)).Account
+                ? (await _cache.FindNameAsync(bare, cancellationToken)).Account
                 : null;
         }
 
         if (!AddressName.TryParse(user, out var name)
-            || await FindDomainAsync(name.Domain, cancellationToken) is null)
+            || await _cache.FindDomainAsync(name.Domain, cancellationToken) is null)
         {
             return null;
         }
 
-        return (await FindNameAsync(name, cancellationToken)).Account;
+        return (await _cache.FindNameAsync(name, cancellationToken)).Account;
     }
 
     /// <summary>
@@ -128,14 +132,14 @@ public sealed class AccountDirectory : IDisposable
     internal async ValueTask<AccountRecord?> FindOwnerAsync(string address, CancellationToken cancellationToken)
     {
         if (!AddressName.TryParse(address, out var name)
-            || await FindDomainAsync(name.Domain, cancellationToken) is not { Tenant: var tenant })
+            || await _cache.FindDomainAsync(name.Domain, cancellationToken) is not { Tenant: var tenant })
         {
             return null;
         }
 
         for (var depth = 0; depth <= _options.AliasDepthMax; depth++)
         {
-            var entry = await FindRecipientAsync(name, cancellationToken);
+            var entry = await _cache.FindRecipientAsync(name, cancellationToken);
             if (entry is not { Account: null, Alias: { } alias })
             {
                 return entry.Account;
@@ -145,7 +149,7 @@ public sealed class AccountDirectory : IDisposable
             foreach (var target in alias.Targets.TakeWhile(_ => hosted.Count < 2))
             {
                 if (AddressName.TryParse(target, out var next)
-                    && (await FindDomainAsync(next.Domain, cancellationToken))?.Tenant == tenant)
+                    && (await _cache.FindDomainAsync(next.Domain, cancellationToken))?.Tenant == tenant)
                 {
                     hosted.Add(next);
                 }
@@ -182,13 +186,13 @@ public sealed class AccountDirectory : IDisposable
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<bool> IsTenantSuspendedAsync(string domain, CancellationToken cancellationToken) =>
-        await FindDomainAsync(DomainName.Fold(domain), cancellationToken) is { IsTenantSuspended: true };
+        await _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken) is { IsTenantSuspended: true };
 
     /// <summary>Whether the address belongs to a suspended user or tenant. The postmaster counts too.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<bool> IsSuspendedAsync(SmtpPath address, CancellationToken cancellationToken) =>
         AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name)
-        && await IsSuspendedAsync(name, await FindRecipientAsync(name, cancellationToken), cancellationToken);
+        && await IsSuspendedAsync(name, await _cache.FindRecipientAsync(name, cancellationToken), cancellationToken);
 
     /// <summary>Looks for a suspended or nonexistent address among those that an address expands to.</summary>
     /// <returns>Disabled, Unknown, or null if there is none.</returns>
@@ -201,13 +205,13 @@ public sealed class AccountDirectory : IDisposable
             return Unknown;
         }
 
-        var entry = await FindRecipientAsync(name, cancellationToken);
+        var entry = await _cache.FindRecipientAsync(name, cancellationToken);
         return entry switch
         {
             _ when await IsSuspendedAsync(name, entry, cancellationToken) => Disabled,
             { Alias: null } => null,
             { Alias.LocalPart: AliasRecord.CatchAll } => Unknown,
-            _ => await FollowAsync(name, address.LocalPart, entry, cancellationToken) switch
+            _ => await FollowAsync(name, address.LocalPart, entry, null, cancellationToken) switch
             {
                 { MetSuspended: true } => Disabled,
                 { MetAbsent: true } => Unknown,
@@ -222,29 +226,23 @@ public sealed class AccountDirectory : IDisposable
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<TenantId?> FindTenantAsync(SmtpPath recipient, CancellationToken cancellationToken) =>
         (recipient.Domain is { } domain
-            ? await FindHostedAsync(domain, cancellationToken) : await HostDomainAsync(cancellationToken))?.Tenant;
+            ? await FindHostedAsync(domain, cancellationToken)
+            : await _cache.HostDomainAsync(cancellationToken))?.Tenant;
 
-    /// <summary>Returns the alias and the user that the mail for a name goes to first.</summary>
-    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    private async ValueTask<(AliasRecord? Alias, AccountRecord? Account)> FindEntryAsync(
-        AddressName name, CancellationToken cancellationToken)
-    {
-        var (alias, account) = await FindRecipientAsync(name, cancellationToken);
-        return (alias, account);
-    }
+    private AliasExpansion NewExpansion(TenantId tenant, ProvedSender? sender = null) =>
+        new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax) { Sender = sender };
 
-    private AliasExpansion NewExpansion(TenantId tenant) =>
-        new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax);
-
-    public void Dispose() => _store.Changed -= Drop;
+    public void Dispose() => _cache.Dispose();
 
     /// <summary>
     /// Decides which addresses are a user's own: the login address with or without a tag, and the aliases of the user's
     /// tenant that lead to it. Forwarding and the aliases of other tenants neither give nor take that right
     /// (invariant I12).
     /// </summary>
+    /// <param name="shared">If the result is false, it has received the shared mailboxes that own the address.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<bool> IsOwnAsync(SmtpPath address, SaslIdentity user, CancellationToken cancellationToken)
+    internal async ValueTask<bool> IsOwnAsync(
+        SmtpPath address, SaslIdentity user, CancellationToken cancellationToken, List<AccountRecord>? shared = null)
     {
         if (!AddressName.TryFold(address.LocalPart, address.Domain ?? "", out var name))
         {
@@ -257,10 +255,15 @@ public sealed class AccountDirectory : IDisposable
         {
             if (await FindTenantAsync(name.Domain, cancellationToken) is { } tenant)
             {
-                var (alias, account) = await FindEntryAsync(name, cancellationToken);
+                var (alias, account) = await _cache.FindRecipientAsync(name, cancellationToken);
                 if (account?.Id == user.Account)
                 {
                     return true;
+                }
+
+                if (account is { IsShared: true })
+                {
+                    shared?.Add(account);
                 }
 
                 // An alias with the name of a user is that user's forwarding.
@@ -282,17 +285,18 @@ public sealed class AccountDirectory : IDisposable
 
     /// <param name="spelling">The local part before it was folded, which a wildcard alias passes on.</param>
     private async ValueTask<RecipientVerdict> ResolveAsync(
-        AddressName name, string spelling, CancellationToken cancellationToken)
+        AddressName name, string spelling, ProvedSender? sender, CancellationToken cancellationToken)
     {
-        var entry = await FindRecipientAsync(name, cancellationToken);
+        var entry = await _cache.FindRecipientAsync(name, cancellationToken);
         if (entry.Account is { IsAtRelayHost: true, Suspended: false }
-            && await FindDomainAsync(name.Domain, cancellationToken) is { Relay: not null })
+            && await _cache.FindDomainAsync(name.Domain, cancellationToken) is { Relay: not null })
         {
             // The address is relayed like any unknown one. The other server applies the user's forwarding.
             return Unknown;
         }
 
-        var verdict = entry.Alias is not null ? await ExpandActiveAsync(name, spelling, entry, cancellationToken)
+        var verdict = entry.Alias is not null
+            ? await ExpandActiveAsync(name, spelling, entry, sender, cancellationToken)
             : await IsSuspendedAsync(name, entry, cancellationToken) ? Disabled
             : entry.Mailbox ?? Unknown;
         if (!name.IsPostmaster || verdict is RecipientVerdict.Local or RecipientVerdict.Unavailable)
@@ -300,43 +304,44 @@ public sealed class AccountDirectory : IDisposable
             return verdict;
         }
 
-        return entry.Mailbox ?? await FirstPostmasterAsync(cancellationToken);
+        return entry.Mailbox ?? await FirstPostmasterAsync(sender, cancellationToken);
     }
 
     private async ValueTask<bool> IsSuspendedAsync(
         AddressName name, NameEntry entry, CancellationToken cancellationToken) => entry.Account?.Suspended
-        ?? await FindDomainAsync(name.Domain, cancellationToken) is { IsTenantSuspended: true };
+        ?? await _cache.FindDomainAsync(name.Domain, cancellationToken) is { IsTenantSuspended: true };
 
     /// <summary>
     /// Expands an alias unless it is suspended. A suspended postmaster's alias still delivers to local mailboxes, so
     /// that the mail is read.
     /// </summary>
     private async ValueTask<RecipientVerdict> ExpandActiveAsync(
-        AddressName name, string spelling, NameEntry entry, CancellationToken cancellationToken)
+        AddressName name, string spelling, NameEntry entry, ProvedSender? sender, CancellationToken cancellationToken)
     {
         if (!await IsSuspendedAsync(name, entry, cancellationToken))
         {
-            return await ExpandAsync(name, spelling, entry, cancellationToken);
+            return await ExpandAsync(name, spelling, entry, sender, cancellationToken);
         }
 
-        var verdict = name.IsPostmaster ? await ExpandAsync(name, spelling, entry, cancellationToken) : Disabled;
+        var verdict = name.IsPostmaster
+            ? await ExpandAsync(name, spelling, entry, sender, cancellationToken) : Disabled;
         return verdict is RecipientVerdict.Local { Mailboxes.IsEmpty: false } local
             ? local with { Elsewhere = [] } : Disabled;
     }
 
     /// <summary>Expands an alias breadth first. Each name is followed only once, so loops terminate.</summary>
     private async ValueTask<AliasExpansion> FollowAsync(
-        AddressName origin, string spelling, NameEntry first, CancellationToken cancellationToken)
+        AddressName origin, string spelling, NameEntry first, ProvedSender? sender, CancellationToken cancellationToken)
     {
-        var tenant = (await FindDomainAsync(origin.Domain, cancellationToken))?.Tenant ?? default;
-        var expansion = NewExpansion(tenant);
+        var tenant = (await _cache.FindDomainAsync(origin.Domain, cancellationToken))?.Tenant ?? default;
+        var expansion = NewExpansion(tenant, sender);
         expansion.Follow(
             origin, spelling, first.Alias!, 0, first.ActiveMailbox,
             new(RouteKind.Forward, tenant, first.Account?.Id ?? default), first.Account);
         while (expansion.TryNext(out var target))
         {
             var mayPassOn = JunkControl.RelayTarget.Accepts(target.Name.LocalPart);
-            var domain = await FindDomainAsync(target.Name.Domain, cancellationToken);
+            var domain = await _cache.FindDomainAsync(target.Name.Domain, cancellationToken);
             if (target.Confined is { } confined && domain?.Tenant != confined.Tenant)
             {
                 expansion.Keep(confined);
@@ -358,7 +363,7 @@ public sealed class AccountDirectory : IDisposable
                 continue;
             }
 
-            var entry = await FindRecipientAsync(target.Name, cancellationToken);
+            var entry = await _cache.FindRecipientAsync(target.Name, cancellationToken);
             expansion.Reach(domain.Tenant, entry.Account);
             if (await IsSuspendedAsync(target.Name, entry, cancellationToken))
             {
@@ -390,9 +395,9 @@ public sealed class AccountDirectory : IDisposable
     }
 
     private async ValueTask<RecipientVerdict> ExpandAsync(
-        AddressName origin, string spelling, NameEntry first, CancellationToken cancellationToken)
+        AddressName origin, string spelling, NameEntry first, ProvedSender? sender, CancellationToken cancellationToken)
     {
-        var expansion = await FollowAsync(origin, spelling, first, cancellationToken);
+        var expansion = await FollowAsync(origin, spelling, first, sender, cancellationToken);
         if (expansion.LimitExceeded)
         {
             _metrics.AliasLimitExceeded();
@@ -407,6 +412,8 @@ public sealed class AccountDirectory : IDisposable
                 Elsewhere = expansion.RemoteTargets.Count == 0 ? [] : expansion.RemoteTargetsOf(origin),
                 Expansion = expansion.Details,
             },
+            { ClosedGroup: { } group } => new RecipientVerdict.Refused(
+                group.Writers == GroupWriters.Members ? SmtpReplies.MembersOnly : SmtpReplies.TenantOnly),
             { MetSuspended: true } => Disabled,
             _ => Unknown,
         };
@@ -416,131 +423,18 @@ public sealed class AccountDirectory : IDisposable
     /// Resolves the postmaster of the first domain that the host has added, which is taken to be the operator's. This
     /// is the fallback for a postmaster address that has no mailbox.
     /// </summary>
-    private async ValueTask<RecipientVerdict> FirstPostmasterAsync(CancellationToken cancellationToken)
+    private async ValueTask<RecipientVerdict> FirstPostmasterAsync(
+        ProvedSender? sender, CancellationToken cancellationToken)
     {
-        if (await HostDomainAsync(cancellationToken) is not { } first
+        if (await _cache.HostDomainAsync(cancellationToken) is not { } first
             || !AddressName.TryFold(AddressName.Postmaster, first.Name, out var name))
         {
             return Unknown;
         }
 
-        var entry = await FindNameAsync(name, cancellationToken);
+        var entry = await _cache.FindNameAsync(name, cancellationToken);
         var verdict = entry.Alias is null ? Unknown
-            : await ExpandActiveAsync(name, name.LocalPart, entry, cancellationToken);
+            : await ExpandActiveAsync(name, name.LocalPart, entry, sender, cancellationToken);
         return verdict is RecipientVerdict.Local ? verdict : entry.Mailbox ?? Unknown;
-    }
-
-    private async ValueTask<DomainRecord?> HostDomainAsync(CancellationToken cancellationToken)
-    {
-        if (!_first.TryGet(1, out var first))
-        {
-            var version = _first.Version;
-            first = await _store.FindHostDomainAsync(cancellationToken) is { } found ? [found] : [];
-            _first.Set(1, first, version);
-        }
-
-        return first.FirstOrDefault();
-    }
-
-    /// <summary>Looks up the name itself, then the name without its tag, then the domain's catch-all.</summary>
-    private async ValueTask<NameEntry> FindRecipientAsync(AddressName name, CancellationToken cancellationToken)
-    {
-        var entry = await FindNameAsync(name, cancellationToken);
-        if (entry.IsAbsent && name.TryWithoutTag(out var untagged))
-        {
-            entry = await FindNameAsync(untagged, cancellationToken);
-        }
-
-        return entry.IsAbsent && await FindNameAsync(name.CatchAll, cancellationToken) is { Alias: not null } all
-            ? all
-            : entry;
-    }
-
-    private async ValueTask<NameEntry> FindNameAsync(AddressName name, CancellationToken cancellationToken)
-    {
-        if (name.IsNobodys)
-        {
-            return NameEntry.Absent;
-        }
-
-        if (_names.TryGet(name, out var held))
-        {
-            _metrics.NameFound(cached: true);
-            return held;
-        }
-
-        _metrics.NameFound(cached: false);
-        var version = _names.Version;
-        var alias = await _store.FindAliasAsync(name.LocalPart, name.Domain, cancellationToken);
-        var account = await _store.FindAccountAsync(name.LocalPart, name.Domain, cancellationToken);
-        if (alias is not null && account is not null && alias.Domain != account.Domain)
-        {
-            // The Unicode and ASCII forms of the name were added as separate domains. The requested form wins.
-            var isAlias = DomainName.Fold(alias.DomainName) == name.Domain;
-            (alias, account) = (isAlias ? alias : null, isAlias ? null : account);
-        }
-
-        var entry = alias is null && account is null ? NameEntry.Absent : new NameEntry(alias, account);
-        _names.Set(name, entry, version);
-        return entry;
-    }
-
-    private async ValueTask<DomainRecord?> FindDomainAsync(string domain, CancellationToken cancellationToken)
-    {
-        if (_domains.TryGet(domain, out var held))
-        {
-            return held;
-        }
-
-        var version = _domains.Version;
-        var found = await _store.FindDomainAsync(domain, cancellationToken);
-        _domains.Set(domain, found, version);
-        return found;
-    }
-
-    private async ValueTask<ImmutableArray<DomainRecord>> FirstDomainsAsync(CancellationToken cancellationToken)
-    {
-        if (_first.TryGet(0, out var held))
-        {
-            return held;
-        }
-
-        var version = _first.Version;
-        var found = await _store.ListDomainsAsync(null, 2, cancellationToken);
-        _first.Set(0, found, version);
-        return found;
-    }
-
-    private void Drop(string domain)
-    {
-        _first.Clear();
-        if (domain.Length == 0)
-        {
-            _domains.Clear();
-            _names.Clear();
-            return;
-        }
-
-        var folded = DomainName.Fold(domain);
-        var other = DomainName.OtherForm(folded) ?? folded;
-        _domains.Remove(folded);
-        _domains.Remove(other);
-        _names.RemoveWhere(name => name.Domain == folded || name.Domain == other);
-    }
-
-    private sealed record NameEntry(AliasRecord? Alias, AccountRecord? Account)
-    {
-        public static readonly NameEntry Absent = new(null, null);
-
-        public bool IsAbsent => Alias is null && Account is null;
-
-        public MailboxId? ActiveMailbox => Account is { Suspended: false } ? Account.Id.Mailbox : null;
-
-        /// <summary>
-        /// The verdict for the account's mailbox, whether suspended or not. It is created once, so that resolving a
-        /// known recipient allocates nothing.
-        /// </summary>
-        public RecipientVerdict? Mailbox { get; } =
-            Account is null ? null : new RecipientVerdict.Local([Account.Id.Mailbox]);
     }
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -32,6 +33,12 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     public AliasResult? Details => _leavesTenant || _tagged is not null
         ? new(_leavesTenant, _tenants ?? [], _tagged ?? []) : null;
 
+    /// <summary>Groups that do not admit this sender are left out. If it is null, no group is.</summary>
+    public ProvedSender? Sender { get; init; }
+
+    /// <summary>The first group that was left out, or null.</summary>
+    public AliasGroup? ClosedGroup { get; private set; }
+
     public bool MetSuspended { get; set; }
 
     /// <summary>A target in one of our domains does not exist.</summary>
@@ -58,6 +65,18 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route,
         AccountRecord? forwarder = null)
     {
+        if (Sender is { } sender && alias.Group?.Admits(sender) == false)
+        {
+            // A user who forwards to the group keeps the mail that the group does not accept.
+            ClosedGroup ??= alias.Group;
+            if (owner is { } mailbox && _seen.Add(mailbox))
+            {
+                _mailboxes.Add(mailbox);
+            }
+
+            return;
+        }
+
         // An alias that was first reached through a confined user must still lead outside for everybody else.
         var confined = forwarder is { MayForwardOutside: false } ? forwarder : null;
         if (!_followed.Add((name, confined?.Id)))

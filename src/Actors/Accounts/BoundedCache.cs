@@ -91,7 +91,9 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
         }
     }
 
-    public void RemoveWhere(Func<TKey, bool> matches)
+    public void RemoveWhere(Func<TKey, bool> matches) => RemoveWhere((key, _) => matches(key));
+
+    public void RemoveWhere(Func<TKey, TValue, bool> matches)
     {
         lock (_gate)
         {
@@ -111,11 +113,11 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
         }
     }
 
-    private static void RemoveWhere(Dictionary<TKey, Entry> entries, Func<TKey, bool> matches)
+    private static void RemoveWhere(Dictionary<TKey, Entry> entries, Func<TKey, TValue, bool> matches)
     {
-        foreach (var key in entries.Keys)
+        foreach (var (key, entry) in entries)
         {
-            if (matches(key))
+            if (matches(key, entry.Value))
             {
                 entries.Remove(key);
             }

@@ -165,6 +165,7 @@ public sealed class PasswordVerifier : IDisposable
                 { Suspended: true } => "the user or the tenant is suspended",
                 { IsContained: true } => "the account is contained as stolen",
                 { HasNoLogin: true } => "a shared mailbox or a room, whose account is disabled in the directory",
+                { RequiresProvider: true } => "not an app password or a token, and the tenant requires single sign-on",
                 { MustChangePassword: true } => "the user must first choose a new password in the console",
                 { NeedsAppPassword: true } => "not an app password, which the second factor makes necessary",
                 { HasPassword: false } => "the user has no password",
@@ -216,12 +217,13 @@ public sealed class PasswordVerifier : IDisposable
     }
 
     private static bool Allows(AccountRecord account, int? appPassword, bool isConsole) =>
-        isConsole ? appPassword is null : appPassword is not null || !account.NeedsAppPassword;
+        isConsole ? appPassword is null && !account.RequiresProvider
+            : appPassword is not null || !account.NeedsAppPassword;
 
     private static SaslAnswer.PasswordAccepted Accepted(AccountRecord account, int? appPassword) =>
         new(Identity(account) with { AppPassword = appPassword });
 
-    private static SaslIdentity Identity(AccountRecord account) =>
+    internal static SaslIdentity Identity(AccountRecord account) =>
         new(account.Id, account.Tenant, account.Address)
         {
             Password = account.PasswordStamp,

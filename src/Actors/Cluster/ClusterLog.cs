@@ -123,7 +123,8 @@ internal static partial class ClusterLog
     [LoggerMessage(
         3028, LogLevel.Error,
         "This node has no network connection to {Nodes}, although all of them reach the database. It leaves the "
-        + "cluster and rejoins when it can reach them. Check the network between the nodes.")]
+        + "cluster and rejoins when it can reach them. Check the network between the nodes, unless one of them has "
+        + "logged event 3034.")]
     public static partial void Outside(ILogger log, string nodes);
 
     [LoggerMessage(
@@ -145,6 +146,17 @@ internal static partial class ClusterLog
     [LoggerMessage(
         3033, LogLevel.Warning, "The other nodes removed this node from the cluster. It rejoins automatically.")]
     public static partial void TakenOut(ILogger log);
+
+    [LoggerMessage(
+        3034, LogLevel.Warning,
+        "Node {Node}, incarnation {Incarnation}, is up but is not a member of this node's cluster, probably because "
+        + "another node failed during a join. It counts as unreachable, so one of the two nodes leaves and rejoins.")]
+    public static partial void NotMember(ILogger log, int node, long incarnation);
+
+    [LoggerMessage(
+        3035, LogLevel.Warning,
+        "The cluster accepted this node, but has not made it a member in time. The node starts the join again.")]
+    public static partial void JoinStuck(ILogger log);
 
     /// <summary>Logs that the lease has become valid again, or that it has expired.</summary>
     public static void Good(ILogger log, bool isGood, int shards)

@@ -54,6 +54,9 @@ internal sealed class ClusterMember : IAsyncDisposable
     /// <summary>Time until this node stops serving; negative if it already has. Null if it has no lease.</summary>
     public TimeSpan? LeaseLeft => Owners.Lease?.Left;
 
+    /// <inheritdoc cref="NodeLease.HasLapsed"/>
+    public bool HasLeaseLapsed => _held is { Lease.HasLapsed: true };
+
     /// <summary>True if the other nodes have taken over this node's shards and it has not rejoined yet.</summary>
     public bool IsGivenUp => _systems is not null && _system is null;
 
@@ -243,7 +246,11 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
         else
         {
-            if (end != held.Outside.Task)
+            if (system.IsJoinAbandoned)
+            {
+                ClusterLog.JoinStuck(_dependencies.Log);
+            }
+            else if (end != held.Outside.Task)
             {
                 ClusterLog.TakenOut(_dependencies.Log);
             }
@@ -368,7 +375,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         }
 
         // A drained node renews its lease while its actor system stops. If it is cut off earlier, it reports that.
-        var silent = _systems.Silent;
+        var silent = _systems.Silent.AddRange(_system?.MissingMembers ?? []);
         ImmutableArray<NodeId> unreached =
         [
             .. table.Nodes.Where(node => silent.Contains(node.Peer) && (node.State == NodeState.Up

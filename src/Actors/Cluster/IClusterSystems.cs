@@ -30,6 +30,15 @@ internal interface IClusterSystems
 /// </summary>
 internal interface IClusterSystem
 {
+    /// <summary>
+    /// The nodes that have been up in the table for a while, but not in this Akka cluster. They count as unreachable,
+    /// so that one side leaves and joins the other.
+    /// </summary>
+    ImmutableArray<NodePeer> MissingMembers { get; }
+
+    /// <summary>True if <see cref="EndedAsync"/> has completed because the join made no progress.</summary>
+    bool IsJoinAbandoned { get; }
+
     /// <summary>Completes when the node is a member and is given shards.</summary>
     Task JoinAsync(CancellationToken cancellationToken);
 
@@ -37,7 +46,7 @@ internal interface IClusterSystem
     /// <param name="contradicted">Shards that this node holds although the table names another owner.</param>
     void WasRead(ClusterTable table, ImmutableArray<ShardTenure> contradicted);
 
-    /// <summary>Completes when the actor system has terminated, for any reason.</summary>
+    /// <summary>Completes when the actor system has terminated, for any reason, or can no longer join.</summary>
     Task EndedAsync();
 
     /// <summary>Ends the actor system, within a time limit.</summary>

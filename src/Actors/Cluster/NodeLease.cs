@@ -16,6 +16,7 @@ internal sealed class NodeLease
     private long _until;
     private long _steadySince;
     private volatile bool _hasEnded;
+    private volatile bool _hasLapsed;
 
     /// <param name="sent">Timestamp taken before the call that granted the lease.</param>
     public NodeLease(MemberDependencies dependencies, NodePeer self, long sent)
@@ -47,12 +48,15 @@ internal sealed class NodeLease
     /// <summary>True during the first lease period after the lease has expired, unless it is lost.</summary>
     public bool IsRenewalLate => !_hasEnded && Left <= TimeSpan.Zero && -Left < _dependencies.Options.LeaseDuration;
 
+    /// <summary>True if the lease has ever expired before it was renewed or ended.</summary>
+    public bool HasLapsed => _hasLapsed || (!_hasEnded && !IsGood);
+
     /// <summary>Time until this node stops serving; negative once it has.</summary>
     public TimeSpan Left =>
         _dependencies.Time.GetElapsedTime(_dependencies.Time.GetTimestamp(), Volatile.Read(ref _until));
 
     /// <summary>Ends the lease permanently: this incarnation stops serving.</summary>
-    public void End() => _hasEnded = true;
+    public void End() => (_hasLapsed, _hasEnded) = (HasLapsed, true);
 
     /// <summary>Renews the lease until it is lost or ended, or the token is cancelled.</summary>
     /// <param name="regained">Called when an expired lease becomes valid again.</param>
@@ -111,6 +115,7 @@ internal sealed class NodeLease
     private void Extend(long sent, Action regained)
     {
         var wasGood = IsGood;
+        _hasLapsed = HasLapsed;
         _dependencies.Metrics.Renewed("renewed", Left);
         if (_steadySince == Never
             || _dependencies.Time.GetElapsedTime(_sentLast, sent) > _dependencies.Options.SteadyWithin)

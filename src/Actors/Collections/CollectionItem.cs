@@ -24,6 +24,9 @@ internal sealed record CollectionItem(
 
     /// <summary>The bytes exactly as they were written, or null if they were not requested.</summary>
     public byte[]? Data { get; init; }
+
+    /// <summary>True if a reader of a shared calendar gets only the times of this item. It is not stored.</summary>
+    public bool IsPrivate { get; init; }
 }
 
 /// <summary>Selects the items that may match. Both ends of the time range are inclusive, and null is open.</summary>

@@ -134,6 +134,7 @@ internal sealed class CollectionPlan
     private CollectionOutcome CheckName(CollectionKind kind, string name) =>
         !IsValidName(name) ? CollectionOutcome.InvalidName
         : (kind == CollectionKind.Calendar && name is Collection.InboxName or Collection.OutboxName)
+            || ReservedNames.Contains(name)
             || _collections.Values.Any(each => each.Kind == kind && each.Name == name) ? CollectionOutcome.NameTaken
         : CollectionOutcome.Done;
 

@@ -46,6 +46,9 @@ public sealed record AcceptedMessage(
     /// <summary>For the trace: says that a send-as grant was used or the client was hidden. Usually null.</summary>
     internal string? Note { get; init; }
 
+    /// <summary>The shared mailbox as which a member sends the message, or null.</summary>
+    internal AccountRecord? SharedSender { get; init; }
+
     /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 

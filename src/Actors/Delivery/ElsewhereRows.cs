@@ -20,6 +20,10 @@ public sealed class ElsewhereRows(
     /// <summary>The last error of a row that is held because of its tenant's limit.</summary>
     internal const string HeldForTenant = "held: the sender's tenant has exceeded its recipient limit";
 
+    internal const string HeldForComplaints = "held: recipients have complained about the sender's mail";
+
+    private const string HeldForUser = "held: the sender has exceeded the recipient limit per user";
+
     private readonly ILogger _log = log.CreateLogger("MailCluster.Outbound");
 
     /// <summary>The stored limits. If null, only the configured limits per user apply.</summary>
@@ -93,14 +97,17 @@ public sealed class ElsewhereRows(
     internal async ValueTask<ImmutableArray<SpoolRow>> HoldAsync(
         AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> refused) => Hold(
         message, rows,
-        Limits is not null && await Limits.ExplainAsync(refused, rows.Count(IsOwn)) == SendingLimit.TenantRecipients);
+        Limits is null ? HeldForUser
+        : await Limits.IsStoppedAsync(message.Origin.User) ? HeldForComplaints
+        : await Limits.ExplainAsync(refused, rows.Count(IsOwn)) == SendingLimit.TenantRecipients ? HeldForTenant
+        : HeldForUser);
 
-    private ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows, bool isTenantLimit)
+    private ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows, string reason)
     {
         var count = rows.Count(IsOwn);
         metrics.Held(count);
         var user = message.Envelope.User?.Address ?? "";
-        if (isTenantLimit)
+        if (reason == HeldForTenant)
         {
             SendingLog.TenantHeld(_log, user, message.Body.Value, count);
         }
@@ -114,8 +121,7 @@ public sealed class ElsewhereRows(
             .. rows.Select(row => !IsOwn(row) ? row : row with
             {
                 NextAttempt = null,
-                LastError =
-                    isTenantLimit ? HeldForTenant : "held: the sender has exceeded the recipient limit per user",
+                LastError = reason,
                 Remote = row.Remote! with { Marks = row.Remote.Marks | SpoolMarks.HeldByLimit },
             }),
         ];

@@ -51,6 +51,12 @@ internal sealed class FolderSetup(OpenFolders folders)
         return (ChangeOutcome.Unavailable, null);
     }
 
+    /// <summary>Returns the folders, after creating the special ones if no client has opened the mailbox yet.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async Task<MailboxFolders?> PrepareAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        (await ApplyAsync(
+            mailbox, static existing => FolderPlan.ForImport(existing, [], merges: false), cancellationToken)).Folders;
+
     /// <summary>Makes sure that every mailbox that gets this junk message has a folder for it.</summary>
     /// <returns>False if a folder cannot be created now, in which case the message would land in an inbox.</returns>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>

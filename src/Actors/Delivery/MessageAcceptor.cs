@@ -67,6 +67,9 @@ public sealed partial class MessageAcceptor
     /// <summary>If null, no tenant gets archive copies.</summary>
     internal ArchiveCopies? Archive { get; init; }
 
+    /// <summary>If null, no shared mailbox gets copies of its sent mail.</summary>
+    internal SentCopies? Sent { get; init; }
+
     /// <summary>If null, local copies get no delivery fields.</summary>
     internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
 
@@ -81,9 +84,8 @@ public sealed partial class MessageAcceptor
     public async ValueTask<AcceptVerdict> AcceptAsync(
         AcceptedMessage message, TimeSpan acknowledgementDelay, CancellationToken hurry)
     {
-        var since = _time.GetTimestamp();
+        var (since, received) = (_time.GetTimestamp(), message);
         var timeout = _options.PatienceWithin(acknowledgementDelay);
-        var received = message;
         message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
         var mailboxes = message.Mailboxes();
         var command = new MailboxCommand.Deliver(
@@ -101,6 +103,7 @@ public sealed partial class MessageAcceptor
             return AcceptVerdict.Refused;
         }
 
+        message = message.SharedSender is { CopiesSent: true } ? await WithSentCopyAsync(message) : message;
         var archive = Archive is { MayBeUsed: true } ? await Archive.PlanAsync(received) : null;
         message = archive is null ? message : message with { ExtraRows = [.. message.ExtraRows, .. archive.Rows] };
 
@@ -149,6 +152,10 @@ public sealed partial class MessageAcceptor
             _spool.AcceptAsync(message, left, since, isHeld ? TimeSpan.Zero : acknowledgementDelay, hurry);
     }
 
+    private async ValueTask<AcceptedMessage> WithSentCopyAsync(AcceptedMessage message) =>
+        Sent is not null && await Sent.PlanAsync(message, message.SharedSender!) is { } row
+            ? message with { ExtraRows = message.ExtraRows.Add(row) } : message;
+
     /// <summary>Starts the delivery of the archive copies, and returns the message without them.</summary>
     private AcceptedMessage Archived(AcceptedMessage message, ArchivePlan archive)
     {
@@ -184,6 +191,11 @@ public sealed partial class MessageAcceptor
     private async ValueTask TellAsync(
         AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes, FilterDecision? filtered)
     {
+        if (message.ExtraRows is [.., { IsSentCopy: true } sent])
+        {
+            _spool.Committed([sent]);
+        }
+
         if (!isSpooled && filtered is not null)
         {
             Filters!.Committed(filtered);
@@ -230,11 +242,15 @@ public sealed partial class MessageAcceptor
                     trace.Add(new TraceEvent(
                         default, exists ? TraceKind.Delivered : TraceKind.Returned, message.Body, mailbox,
                         message.Octets, message.Source, sender, address, envelope.User?.Address ?? "",
-                        exists ? filtered?.ReasonFor(mailbox) ?? "" : SpoolSender.Removed));
+                        exists ? WithNote(message, filtered?.ReasonFor(mailbox) ?? "") : SpoolSender.Removed));
                 }
             }
         }
     }
+
+    private static string WithNote(AcceptedMessage message, string reason) =>
+        message is not { SharedSender: not null, Note: { } note } ? reason
+        : reason.Length == 0 ? note : $"{reason} ({note})";
 
     internal static AcceptVerdict Refusal(CommitOutcome outcome) =>
         outcome == CommitOutcome.OutOfSpace ? AcceptVerdict.OutOfResources : AcceptVerdict.Unavailable;

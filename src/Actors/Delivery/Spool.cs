@@ -8,6 +8,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
@@ -55,7 +56,7 @@ public sealed partial class Spool
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
         ILoggerFactory log, MailTrace? trace, ElsewhereRows? remoteRows, SenderReports? reports,
         SpooledFilters? filters, SpooledInvitations? invitations = null, LocalCopies? copies = null,
-        HeldMailboxes? held = null)
+        HeldMailboxes? held = null, SentCopies? sent = null)
     {
         _store = store;
         _remoteRows = remoteRows;
@@ -74,6 +75,7 @@ public sealed partial class Spool
             Invitations = invitations,
             Copies = copies,
             Held = held,
+            Sent = sent,
         };
         _actor = system.ActorOf(
             SpoolActor.Props(sender, store, options, metrics, region.Owners, _time), "spool");
@@ -118,7 +120,7 @@ public sealed partial class Spool
         {
             // The ids are new, so the refusal can only mean that a limit on recipients is exceeded.
             remoteRows = await _remoteRows!.HoldAsync(message, remoteRows, counts);
-            outcome = await CommitAsync(message, [.. rows, .. remoteRows], counts: []);
+            outcome = await CommitAsync(message, [.. rows, .. remoteRows], [.. WebhookEvent.OfHeld(remoteRows)]);
         }
 
         span.End(outcome == CommitOutcome.Committed ? null : outcome.ToString());
@@ -213,14 +215,14 @@ public sealed partial class Spool
         }
     }
 
-    /// <param name="counts">The operations that count the remote recipients against sending limits.</param>
+    /// <param name="limits">The operations that count the remote recipients, or report that they are held.</param>
     private Task<CommitOutcome> CommitAsync(
-        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> counts)
+        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> limits)
     {
         var unit = new CommitUnit(1, message.Content());
         StoreOperation[] inserts =
             [.. rows.Concat(message.ExtraRows).Select(static row => new StoreOperation.InsertSpool(row))];
-        unit.Contribute(_committer, null, counts.IsEmpty ? inserts : [.. counts, .. inserts]);
+        unit.Contribute(_committer, null, limits.IsEmpty ? inserts : [.. limits, .. inserts]);
         return unit.Completion;
     }
 

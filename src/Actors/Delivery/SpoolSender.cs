@@ -45,6 +45,8 @@ internal sealed class SpoolSender(
 
     public LocalCopies? Copies { get; init; }
 
+    public SentCopies? Sent { get; init; }
+
     public HeldMailboxes? Held { get; init; }
 
     /// <param name="works">
@@ -263,6 +265,15 @@ internal sealed class SpoolSender(
             }
         }
 
+        for (var i = 0; i < copies.Length && Sent is not null; i++)
+        {
+            if (rows[i].IsSentCopy)
+            {
+                // Sent mail was not delivered to this mailbox, so it gets no delivery fields.
+                copies[i] = (await Sent.FileAsync(rows[i].Mailbox, New(rows[i])), []);
+            }
+        }
+
         return copies;
     }
 
@@ -277,7 +288,7 @@ internal sealed class SpoolSender(
             var kind = report?.Kind ?? TraceKind.Delivered;
             var reason = report?.Reason is { Length: > 0 } filtered
                 ? end.Reason.Length == 0 ? filtered : $"{filtered}; {end.Reason}" : end.Reason;
-            trace?.Add(EventOf(recipients[i], kind, reason));
+            trace?.Add(EventOf(recipients[i], kind, row.IsSentCopy ? SentCopies.Reason : reason));
             if (recipients[i].Envelope.Wishes.WantsSuccess && kind != TraceKind.Returned)
             {
                 await SendDsnAsync(ReportedAction.Delivered, recipients[i], Delivered);
@@ -290,7 +301,7 @@ internal sealed class SpoolSender(
         row.Octets,
         row.WireOctets,
         // Nodes of the previous version recorded the binary trait only in the envelope.
-        (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy))
+        (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy | MessageTraits.SentCopy))
             | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(

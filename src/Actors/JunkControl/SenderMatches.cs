@@ -40,24 +40,25 @@ internal sealed class SenderMatches(ImmutableArray<SenderEntry> entries)
 
     /// <summary>
     /// Returns the entry that decides about one copy, or null. Within a list, the most specific entry for each sender
-    /// counts. Among those, a block wins over an allow.
+    /// counts. Among those, a block wins over an allow, and the tenant's block over the user's.
     /// </summary>
     public SenderEntry? Decide(TenantId? tenant, MailboxId? mailbox, params ReadOnlySpan<ClaimedSender> senders)
     {
-        SenderEntry? allowed = null;
+        SenderEntry? allowed = null, blocked = null;
         foreach (var sender in senders)
         {
             var ofTenant = tenant is { } id ? Find(ListOwner.Of(id), sender) : null;
             var ofUser = mailbox is { } user ? Find(ListOwner.Of(user), sender) : null;
-            if (ofTenant is { Allows: false } || ofUser is { Allows: false })
+            if (ofTenant is { Allows: false })
             {
-                return ofTenant is { Allows: false } ? ofTenant : ofUser;
+                return ofTenant;
             }
 
+            blocked ??= ofUser is { Allows: false } ? ofUser : null;
             allowed ??= ofUser ?? ofTenant;
         }
 
-        return allowed;
+        return blocked ?? allowed;
     }
 
     private SenderEntry? Find(ListOwner owner, ClaimedSender sender) => sender.Patterns

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -111,9 +112,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
     public FolderDecision Decide(
         MailboxChange change, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now) => change switch
     {
-        MailboxChange.SetFlags set => SetFlags(set),
+        MailboxChange.SetFlags set => WithLesson(SetFlags(set), set, now),
         MailboxChange.Remove remove => Remove(remove),
-        MailboxChange.Put put => Put(put, bodies, now),
+        MailboxChange.Put put => WithLesson(Put(put, bodies, now), put, now),
         MailboxChange.Import import => Imports.Import(import, bodies, now),
         MailboxChange.EndImport end => Imports.End(end, now),
         MailboxChange.AdoptUids adopt => Imports.Adopt(adopt, now),
@@ -131,6 +132,16 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
 
     private static FolderDecision Of(ImmutableArray<StoreOperation> operations) =>
         new(new MailboxChanged(ChangeOutcome.Done), operations);
+
+    private FolderDecision WithLesson(FolderDecision decision, MailboxChange change, DateTimeOffset now) =>
+        change.Lesson == LessonKind.None || decision.Operations.IsDefault ? decision : decision with
+        {
+            Operations = decision.Operations.Add(new StoreOperation.RecordLessons(state.Mailbox, change.Lesson, now)
+            {
+                Numbers = change is MailboxChange.SetFlags set ? set.Numbers
+                    : [.. decision.Operations.OfType<StoreOperation.InsertMessage>().Select(static one => one.Number)],
+            }),
+        };
 
     private FolderDecision ChangingNames(FolderDecision decision)
     {

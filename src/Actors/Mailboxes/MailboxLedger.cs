@@ -316,7 +316,8 @@ internal sealed class MailboxLedger(
             new PendingWrite(new CommitUnit(1), added, ActorRefs.Nobody) { IsNotice = true },
             new StoreOperation.InsertBody(body, octets, size, 0),
             Write(added),
-            new StoreOperation.MarkWarned(state.Mailbox)))
+            new StoreOperation.MarkWarned(state.Mailbox),
+            watch.EventOf(now)))
         {
             state.Apply(added);
             watch.IsMarked = true;

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
@@ -37,6 +38,14 @@ internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, Mailb
         return (body, QuotaNotice.Write(quota!.Address, body, used, quota.Limits.Storage.Value!.Value, now),
             Ascii.IsValid(quota.Address) ? MessageTraits.None : MessageTraits.Utf8Header);
     }
+
+    /// <summary>Returns the event that goes with the warning.</summary>
+    public StoreOperation.RecordEvent EventOf(DateTimeOffset now) => new(new(
+        EventKinds.QuotaReached, default, now, ("user", quota!.Address), ("warningOctets", quota.Limits.WarningOctets),
+        ("limitOctets", quota.Limits.Storage.Value))
+    {
+        User = new(mailbox.Value),
+    });
 
     public void Noticed() => notices!.Metrics.Noticed();
 }

@@ -4,6 +4,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Sending;
@@ -306,6 +307,7 @@ internal sealed class OutboundDispatcher(
             first.Traits, first.Remote!.ForwardedBy, user)
         {
             IsRelayed = (first.Remote.Marks & SpoolMarks.Relayed) != 0,
+            IsFeedback = first.Remote.IsFeedback,
             IsForwardPool = clearance?.Pool == PoolKind.Forward,
             Signature = clearance?.Signature,
             Signer = clearance?.Signer ?? default,
@@ -325,7 +327,8 @@ internal sealed class OutboundDispatcher(
             var (row, end) = (rows[i], answered.Recipients[i]);
             var (host, passesReportsOn) = end.OtherHost ?? (answered.Host, answered.PassesReportsOn);
             var copy = new ReportedCopy(row, host, end.Reply) { Note = answered.Note };
-            var isOver = end.Fate == RecipientFate.Deferred && now - row.Queued >= options.Lifetime;
+            var isOver = end.Fate == RecipientFate.Deferred
+                && (now - row.Queued >= options.Lifetime || (row.Remote!.IsFeedback && IsLate(row, now)));
             (end.Fate == RecipientFate.Taken ? taken : isOver || end.Fate == RecipientFate.Refused ? refused : deferred)
                 .Add(isOver ? copy with { Reply = Overdue(end.Reply) } : copy);
             throttle ??= end.Fate == RecipientFate.Deferred && end.Reply.AsksForBackoff ? new(host, end.Reply) : null;
@@ -439,7 +442,7 @@ internal sealed class OutboundDispatcher(
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
                 ReasonOf(copy))),
-            .. late.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold)),
+            .. MarkLate(late),
         ]);
         if (outcome != CommitOutcome.Committed)
         {
@@ -479,6 +482,10 @@ internal sealed class OutboundDispatcher(
         }
     }
 
+    private IEnumerable<StoreOperation> MarkLate(List<ReportedCopy> copies) => copies
+        .Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold))
+        .Concat(WebhookEvent.Of(EventKinds.MailDeferred, copies, time.GetUtcNow()));
+
     private bool IsLate(SpoolRow row, DateTimeOffset now) =>
         options.DelayNotice > TimeSpan.Zero && now - row.Queued >= options.DelayNotice
         && (row.Remote!.Marks & SpoolMarks.DelayTold) == 0;
@@ -496,7 +503,8 @@ internal sealed class OutboundDispatcher(
                 var reply = isOver ? Overdue(unreachable.Reply) : unreachable.Reply;
                 List<ReportedCopy> copies = [.. rows.Select(row => new ReportedCopy(row, unreachable.Host, reply))];
                 var isWritten = rows.Key.HasFailed ? await failures.TryReportMarkedAsync(rows.Key.Body)
-                    : isOver ? await ExpireAsync(guard, copies) : await ReportDelayAsync(guard, copies);
+                    : isOver || copies[0].Row.Remote!.IsFeedback ? await ExpireAsync(guard, copies)
+                    : await ReportDelayAsync(guard, copies);
                 if (!isWritten)
                 {
                     return;
@@ -526,8 +534,7 @@ internal sealed class OutboundDispatcher(
     private async Task<bool> ReportDelayAsync(ShardEpoch guard, List<ReportedCopy> copies)
     {
         var report = await reports.WriteAsync(ReportedAction.Delayed, copies);
-        var marks = copies.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold));
-        if (await CommitAsync(guard, [.. report.Operations, .. marks]) != CommitOutcome.Committed)
+        if (await CommitAsync(guard, [.. report.Operations, .. MarkLate(copies)]) != CommitOutcome.Committed)
         {
             return false;
         }

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Sending;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -36,6 +38,9 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// <summary>The source of send-as grants. If null, there are none.</summary>
     internal SendingPolicy? Policy { get; init; }
 
+    /// <summary>Knows who may send as a shared mailbox. If null, nobody may.</summary>
+    internal Delegations? Members { get; init; }
+
     internal TenantBorder Border { get; init; } = new(directory);
 
     internal AccountDirectory Directory => directory;
@@ -49,7 +54,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         }
 
         var mayRelay = party.User is not null || party.IsTrusted;
-        var verdict = await ResolveAsync(path, mayRelay ? party.User?.Tenant ?? default : null, cancellationToken);
+        var verdict = await ResolveAsync(
+            path, mayRelay ? party.User?.Tenant ?? default : null, ProvedSender.Of(party.Login), cancellationToken);
         if (party is not { Login: { } user, IsTrusted: false } || verdict is not RecipientVerdict.Local to)
         {
             return verdict;
@@ -62,9 +68,14 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>Resolves a local or remote recipient of mail that the server generates, such as a bounce.</summary>
     /// <param name="address">The address as written in SMTP.</param>
-    public async ValueTask<RecipientVerdict> AnywhereAsync(
+    public ValueTask<RecipientVerdict> AnywhereAsync(
         string address, TenantId tenant, CancellationToken cancellationToken) =>
-        PathOf(address) is { } path ? await ResolveAsync(path, tenant, cancellationToken) : Unknown;
+        AnywhereAsync(address, tenant, ProvedSender.Nobody, cancellationToken);
+
+    /// <param name="sender">Decides which groups accept the mail. Null only to find out where an address leads.</param>
+    internal async ValueTask<RecipientVerdict> AnywhereAsync(
+        string address, TenantId tenant, ProvedSender? sender, CancellationToken cancellationToken) =>
+        PathOf(address) is { } path ? await ResolveAsync(path, tenant, sender, cancellationToken) : Unknown;
 
     /// <summary>
     /// Returns the tenant whose route and rate limit apply to mail from this address, or default if there is none.
@@ -81,11 +92,17 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
 
     /// <summary>
     /// Returns whether the user may use this envelope sender. The null sender, the user's own addresses
-    /// (<see cref="AccountDirectory.IsOwnAsync"/>) and the addresses of the user's grants are allowed.
+    /// (<see cref="AccountDirectory.IsOwnAsync"/>) and the addresses of the user's grants and of the shared mailboxes
+    /// as which the user may send are allowed.
     /// </summary>
     internal async ValueTask<bool> IsOwnAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
         from.IsNull || await directory.IsOwnAsync(from, user, cancellationToken)
-        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken));
+        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken))
+        || (Members is not null && await Members.FindSenderAsync(from, user) is not null);
+
+    /// <inheritdoc cref="Delegations.FindSenderAsync"/>
+    internal async ValueTask<AccountRecord?> FindSharedSenderAsync(string address, SaslIdentity user) =>
+        Members is not null && PathOf(address) is { } path ? await Members.FindSenderAsync(path, user) : null;
 
     /// <summary>Returns whether an address that the user may use is allowed only by a send-as grant.</summary>
     internal async ValueTask<bool> NeedsGrantAsync(string address, SaslIdentity user, CancellationToken cancel) =>
@@ -102,16 +119,17 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// Resolves the recipient of a redirect, a reply, a notification or an invitation. The result is Unknown for an
     /// SRS address, and for a user of another tenant who blocks one of the senders.
     /// </summary>
+    /// <param name="sender">Decides which groups accept the mail. By default, only open groups do.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<RecipientVerdict> FromTenantAsync(
-        string address, TenantId tenant, IEnumerable<string> senderAddresses)
+        string address, TenantId tenant, IEnumerable<string> senderAddresses, ProvedSender sender = default)
     {
         if (PathOf(address) is not { } path || await IsReturnAddressAsync(path, CancellationToken.None))
         {
             return Unknown;
         }
 
-        var verdict = await ResolveAsync(path, tenant, CancellationToken.None);
+        var verdict = await ResolveAsync(path, tenant, sender, CancellationToken.None);
         return verdict is RecipientVerdict.Local to
             ? await Border.WithoutBlockedAsync(tenant, path, to, senderAddresses) ?? Unknown : verdict;
     }
@@ -127,7 +145,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<bool> MayForwardAsync(SaslIdentity user, string address) =>
         await directory.FindLoginAsync(user.Address, CancellationToken.None) is not { MayForwardOutside: false }
-        || await AnywhereAsync(address, user.Tenant, CancellationToken.None) switch
+        || await AnywhereAsync(address, user.Tenant, null, CancellationToken.None) switch
         {
             RecipientVerdict.Unavailable => false,
             RecipientVerdict.Local to =>
@@ -172,15 +190,15 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// The tenant under which remote mail is queued, or null if the client may not relay.
     /// </param>
     private async ValueTask<RecipientVerdict> ResolveAsync(
-        SmtpPath path, TenantId? relaysFor, CancellationToken cancellationToken)
+        SmtpPath path, TenantId? relaysFor, ProvedSender? sender, CancellationToken cancellationToken)
     {
         // An SRS address comes before a catch-all, which must not get the bounces of other people's mail.
         if (SenderRewriting.IsRewritten(path.LocalPart) && await IsReturnAddressAsync(path, cancellationToken))
         {
-            return await FirstSenderAsync(path, cancellationToken);
+            return await FirstSenderAsync(path, sender, cancellationToken);
         }
 
-        return await directory.ResolveAsync(path.LocalPart, path.Domain, cancellationToken) switch
+        return await directory.ResolveAsync(path.LocalPart, path.Domain, sender, cancellationToken) switch
         {
             RecipientVerdict.NotLocal when relaysFor is { } tenant =>
                 ToRemote(path, tenant, isForRelayDomain: false, isRelayed: false),
@@ -194,7 +212,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// Routes a bounce for forwarded mail to the original sender, as mail of the tenant that has forwarded it. Each
     /// step removes one SRS layer from the address, so the recursion ends.
     /// </summary>
-    private async ValueTask<RecipientVerdict> FirstSenderAsync(SmtpPath path, CancellationToken cancellationToken)
+    private async ValueTask<RecipientVerdict> FirstSenderAsync(
+        SmtpPath path, ProvedSender? sender, CancellationToken cancellationToken)
     {
         var domain = await directory.FindHostedAsync(path.Domain!, cancellationToken);
         if (domain is not { IsTenantSuspended: false } || senders.Restore(path, time.GetUtcNow()) is not { } original)
@@ -202,7 +221,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             return domain is { IsTenantSuspended: true } ? Disabled : Unknown;
         }
 
-        var verdict = await AnywhereAsync(original, domain.Tenant, cancellationToken);
+        var verdict = await AnywhereAsync(original, domain.Tenant, sender, cancellationToken);
         if (verdict is not RecipientVerdict.Local to)
         {
             return verdict;

@@ -98,13 +98,21 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         {
             // A DSN and the mail of a tenant's script are not the user's own.
             var isOwn = row.Envelope.Origin is not ({ Kind: OriginKind.Report } or { User.Value: 0 });
-            return account.Suspended ? Suspended : isOwn && !account.MaySend ? SwitchedOff : null;
+            return account.Suspended ? Suspended : isOwn && !account.MaySend ? SwitchedOff
+                : isOwn && sender != user ? await OfSharedMailboxAsync(sender, account) : null;
         }
 
         // An out-of-office reply records the original recipient as its user, and that address may be an alias.
         return sender.Length == 0 && RecipientRoutes.PathOf(user) is { } path
             ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
     }
+
+    /// <summary>Checks the shared mailbox, if any, as which a member has sent the message.</summary>
+    private async ValueTask<RemoteReply?> OfSharedMailboxAsync(string sender, AccountRecord member) =>
+        await directory.FindOwnerAsync(sender, CancellationToken.None) is not { IsShared: true } mailbox
+        || mailbox.Tenant != member.Tenant ? null
+        : mailbox.Suspended ? Suspended
+        : mailbox.MaySend ? null : SwitchedOff;
 
     /// <summary>Checks the user or tenant whose settings have caused a forward, an automatic reply or a DSN.</summary>
     private async ValueTask<RemoteReply?> OfCauseAsync(SpoolRow row)

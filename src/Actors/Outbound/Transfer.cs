@@ -39,6 +39,9 @@ public sealed record Transfer(
     /// <inheritdoc cref="Storage.SpoolMarks.Relayed"/>
     internal bool IsRelayed { get; init; }
 
+    /// <summary>True for a DMARC or TLS report. Its session is not reported in turn (RFC 8460 §3).</summary>
+    internal bool IsFeedback { get; init; }
+
     /// <summary>True if the transfer leaves from the pool for forwarded mail.</summary>
     internal bool IsForwardPool { get; init; }
 

@@ -4,10 +4,12 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using MimeKit;
@@ -16,7 +18,8 @@ namespace MailCluster.Actors.Scheduling;
 
 /// <summary>
 /// Queues a calendar's messages as if its owner had submitted them, so they are limited, signed and bounced like the
-/// user's other mail. <see cref="CollectionMail.Flags"/> holds the <see cref="MessageTraits"/>.
+/// user's other mail. The messages that a writer of a shared calendar causes have the owner's addresses, but the writer
+/// as their origin (invariants I12 and I13). <see cref="CollectionMail.Flags"/> holds the <see cref="MessageTraits"/>.
 /// </summary>
 internal sealed class CollectionMailer(
     CalendarUsers users, RecipientRoutes routes, IBodyStore bodies, Spool spool, ElsewhereRows remoteRows,
@@ -25,11 +28,14 @@ internal sealed class CollectionMailer(
     public async ValueTask<PreparedMail> PrepareAsync(
         MailboxId mailbox, ImmutableArray<CollectionMail> mail, bool isOverLimit)
     {
-        var user = await users.FindAsync(mailbox) ?? throw new StoreUnavailableException("The sender does not exist.");
+        var owner = await FindAsync(mailbox);
+
+        // All messages of one change have the same agent.
+        var user = mail is [{ Agent: { Value: not 0 } agent }, ..] ? await FindAsync(agent.Mailbox) : owner;
         var messages = new List<(AcceptedMessage Message, ImmutableArray<SpoolRow> Remote)>();
         foreach (var each in mail)
         {
-            if (await AcceptAsync(each, user) is { } message)
+            if (await AcceptAsync(each, owner, user) is { } message)
             {
                 messages.Add((message, remoteRows.Of(message, time.GetUtcNow())));
             }
@@ -54,6 +60,7 @@ internal sealed class CollectionMailer(
                 ? await remoteRows.HoldAsync(message, remote, counts) : remote);
         }
 
+        operations.AddRange(WebhookEvent.OfHeld(rows));
         ImmutableArray<SpoolRow> all = [.. rows, .. archived.SelectMany(static plan => plan.Rows)];
         return new([.. operations, .. all.Select(static row => new StoreOperation.InsertSpool(row))], () =>
         {
@@ -64,6 +71,9 @@ internal sealed class CollectionMailer(
             spool.Committed(all);
         });
     }
+
+    private async ValueTask<SaslIdentity> FindAsync(MailboxId mailbox) =>
+        await users.FindAsync(mailbox) ?? throw new StoreUnavailableException("The sender does not exist.");
 
     private void Trace(IEnumerable<AcceptedMessage> messages, List<SpoolRow> rows)
     {
@@ -80,31 +90,33 @@ internal sealed class CollectionMailer(
     }
 
     /// <summary>Returns null if none of the recipients exists any more, or if the user may not send.</summary>
-    private async ValueTask<AcceptedMessage?> AcceptAsync(CollectionMail mail, SaslIdentity user)
+    private async ValueTask<AcceptedMessage?> AcceptAsync(CollectionMail mail, SaslIdentity owner, SaslIdentity user)
     {
         var traits = (MessageTraits)mail.Flags;
-        if ((traits & MessageTraits.CalendarOnly) == 0 && !await routes.MaySendAsync(user))
+        if ((traits & MessageTraits.CalendarOnly) == 0
+            && !(await routes.MaySendAsync(owner) && await routes.MaySendAsync(user)))
         {
             return null;
         }
 
         if ((traits & MessageTraits.CalendarOnly) == 0
-            && !await routes.IsOwnAsync(mail.Sender, user, CancellationToken.None))
+            && !await routes.IsOwnAsync(mail.Sender, owner, CancellationToken.None))
         {
-            mail = FromLogin(mail, user, isUtf8: (traits & MessageTraits.Utf8Header) != 0);
+            mail = FromLogin(mail, owner, isUtf8: (traits & MessageTraits.Utf8Header) != 0);
         }
 
         var recipients = ImmutableArray.CreateBuilder<SmtpRecipient>();
         foreach (var address in mail.Recipients)
         {
-            switch (await routes.FromTenantAsync(address, user.Tenant, [mail.Sender, user.Address]))
+            switch (await routes.FromTenantAsync(
+                address, user.Tenant, [mail.Sender, owner.Address, user.Address], ProvedSender.Of(user)))
             {
                 case RecipientVerdict.Unavailable:
                     throw new StoreUnavailableException("A recipient could not be resolved.");
                 case RecipientVerdict.Local when (traits & MessageTraits.CalendarOnly) != 0:
-                    if (await users.OwnerOfAsync(address) is { } owner)
+                    if (await users.OwnerOfAsync(address) is { } attendee)
                     {
-                        recipients.Add(new(RecipientRoutes.PathOf(address)!, [owner]));
+                        recipients.Add(new(RecipientRoutes.PathOf(address)!, [attendee]));
                     }
 
                     break;

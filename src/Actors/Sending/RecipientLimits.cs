@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -10,6 +11,9 @@ namespace MailCluster.Actors.Sending;
 /// </summary>
 internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store, TimeProvider time)
 {
+    /// <summary>The accounts whose mail is held because of complaints. Null if the host holds none.</summary>
+    public OwnerCache? Stopped { get; init; }
+
     /// <summary>A tenant's count is stored like a user's, under a negative id far from any account's.</summary>
     public static AccountId CounterOf(TenantId tenant) => SentCounters.OwnMailOf(tenant);
 
@@ -17,6 +21,12 @@ internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<ImmutableArray<StoreOperation>> CountAsync(AccountId user, TenantId tenant, int recipients)
     {
+        if (await IsStoppedAsync(user))
+        {
+            // No limit of 1 has room for this count, so the mail takes the way of any mail above a limit.
+            return [new StoreOperation.CountSent(user, time.GetUtcNow(), Recipients: 2, PerHour: 1, PerDay: 1)];
+        }
+
         var rules = await policy.GetAsync(tenant);
         var own = await policy.OfUserAsync(rules, user);
         var now = time.GetUtcNow();
@@ -32,6 +42,10 @@ internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store
             return hour > 0 || day > 0 ? [new StoreOperation.CountSent(counter, now, recipients, hour, day)] : [];
         }
     }
+
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<bool> IsStoppedAsync(AccountId user) =>
+        Stopped is not null && await Stopped.ContainsAsync(user.Value);
 
     /// <summary>Finds out which limit made the store refuse these counts, and records that in the metrics.</summary>
     public async ValueTask<SendingLimit> ExplainAsync(ImmutableArray<StoreOperation> refused, int recipients)

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
@@ -30,7 +31,8 @@ internal sealed record FilteredMessage(
 
     /// <summary>
     /// The verdict for "spamtest": our own, or else that of a spam filter such as Rspamd or SpamAssassin. A sender can
-    /// forge these fields, so they are never taken as proof that a message is clean.
+    /// forge these fields, so they are never taken as proof that a message is clean. The classifier's score counts
+    /// unless another check, or the recipient, has overruled its verdict.
     /// </summary>
     public int? SpamPercent
     {
@@ -45,7 +47,10 @@ internal sealed record FilteredMessage(
                 }
             }
 
-            return IsJunk ? 100 : null;
+            return (Stored.Traits & MessageTraits.Scored) != 0
+                && Header.Fields.FirstOrDefault(static one => one.Is(ScoreField.Name)) is { } own
+                && ScoreField.Read(own.Written) is { } verdict && verdict.IsJunk == IsJunk
+                ? verdict.Score : IsJunk ? 100 : null;
         }
     }
 

@@ -5,6 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Smtp;
 using MimeKit;
@@ -80,6 +81,7 @@ internal sealed class Redirects(
                 RecipientVerdict.Unavailable when plan.Row.Attempts < SpooledFilters.AttemptsMax =>
                     throw new StoreUnavailableException("The target of a redirect could not be looked up."),
                 RecipientVerdict.OverQuota => "that mailbox is full",
+                RecipientVerdict.Refused => "that group accepts no mail from this sender",
                 _ => "that address accepts no mail",
             });
             return;
@@ -97,7 +99,12 @@ internal sealed class Redirects(
         FilterPlan plan, SieveAction.Redirect action, MailOrigin origin, string[] senders)
     {
         var (tenant, address) = (plan.Mailbox.Tenant, action.Address);
-        var verdict = await routes.FromTenantAsync(address, tenant, [plan.Mailbox.Address, .. senders]);
+
+        // A group admits the message's writer, not the script's owner. An edited copy is no longer that user's alone.
+        var writer = origin.Tenant == tenant ? ProvedSender.Of(origin) : ProvedSender.Nobody;
+        var isEdited = action.Header is not null && origin.User != plan.Mailbox.User.Account;
+        var verdict = await routes.FromTenantAsync(
+            address, tenant, [plan.Mailbox.Address, .. senders], isEdited ? writer with { User = default } : writer);
 
         // Mail is still another tenant's when a colleague passes it on. No list cancels the tenant's own copy.
         return verdict is RecipientVerdict.Local to && action.Level == SieveLevel.User

@@ -17,7 +17,11 @@ internal sealed record ActivityHour(
     ImmutableArray<NamedCount> Refusals);
 
 /// <param name="Protocol">smtp, pop3, imap or console.</param>
-internal sealed record RecentLogin(AccountId Account, string Protocol, string Source, DateTimeOffset Time);
+internal sealed record RecentLogin(AccountId Account, string Protocol, string Source, DateTimeOffset Time)
+{
+    /// <summary>The address of the member or master user who has opened the mailbox. Null for its own user.</summary>
+    public string? Person { get; init; }
+}
 
 /// <summary>Stores the hourly counts of all nodes, and the recent logins of each user.</summary>
 internal interface IActivityStore
@@ -29,7 +33,7 @@ internal interface IActivityStore
     ValueTask<ImmutableArray<ActivityHour>> ListAsync(DateTimeOffset since, CancellationToken cancellationToken);
 
     /// <summary>Adds logins, keeps only the newest of each of their users, and deletes some expired ones.</summary>
-    /// <param name="logins">No two may have the same account, protocol and source.</param>
+    /// <param name="logins">No two may have the same account, protocol, source and person.</param>
     Task AddLoginsAsync(IReadOnlyList<RecentLogin> logins, DateTimeOffset oldest, CancellationToken cancellationToken);
 
     /// <summary>Lists a user's logins, newest first.</summary>

@@ -53,8 +53,17 @@ public sealed record AccountRecord(
     /// <summary>The password works only in the console, and only to choose a new one.</summary>
     internal bool MustChangePassword { get; init; }
 
-    /// <summary>The user only receives mail: a directory's shared mailbox or room, or a contained account.</summary>
+    /// <summary>The user only receives mail: a shared mailbox, a room, or a contained account.</summary>
     internal bool HasNoLogin { get; init; }
+
+    /// <summary>The account is a shared mailbox, which its members open with their own passwords.</summary>
+    internal bool IsShared { get; init; }
+
+    /// <summary>Mail that members send as this shared mailbox is copied to its Sent folder.</summary>
+    internal bool CopiesSent { get; init; }
+
+    /// <summary>The user may open every other mailbox of the tenant with the own password.</summary>
+    internal bool IsMaster { get; init; }
 
     /// <summary>The id of the user's LDAP entry, or null for a local user. The directory checks the password.</summary>
     internal string? DirectoryKey { get; init; }
@@ -81,10 +90,17 @@ public sealed record AccountRecord(
 
     internal bool TenantRequiresSecondFactor { get; init; }
 
+    /// <summary>The person at the tenant's login provider to whom the user is linked, or null.</summary>
+    internal string? ProviderSubject { get; init; }
+
+    /// <summary>The tenant requires single sign-on, so the main password works nowhere.</summary>
+    internal bool RequiresProvider { get; init; }
+
     /// <summary>
-    /// Mail protocols cannot ask for a second factor or a new password, so they accept only app passwords then.
+    /// Mail protocols cannot ask for a second factor or a new password, so the main password does not work there.
     /// </summary>
-    internal bool NeedsAppPassword => HasSecondFactor || TenantRequiresSecondFactor || MustChangePassword;
+    internal bool NeedsAppPassword =>
+        HasSecondFactor || TenantRequiresSecondFactor || MustChangePassword || RequiresProvider;
 }
 
 /// <param name="LocalPart">
@@ -98,6 +114,9 @@ public sealed record AccountRecord(
 public sealed record AliasRecord(DomainId Domain, string LocalPart, string DomainName, ImmutableArray<string> Targets)
 {
     public const string CatchAll = "*";
+
+    /// <summary>The group whose address this is, or null for an ordinary alias.</summary>
+    internal AliasGroup? Group { get; init; }
 }
 
 /// <summary>A mailbox's totals, as shown to an administrator.</summary>

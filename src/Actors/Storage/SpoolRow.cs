@@ -74,6 +74,9 @@ public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.No
     /// <summary>The mark of a copy that has been counted against its forwarding budget.</summary>
     internal const SpoolMarks Counted = (SpoolMarks)128;
 
+    /// <summary>The mark of a DMARC or TLS report. It is given up when a delay notification would be due.</summary>
+    internal const SpoolMarks Feedback = (SpoolMarks)256;
+
     /// <summary>
     /// The queue of a quarantined copy for a mailbox. It keeps the row out of all scans for deliveries.
     /// </summary>
@@ -83,6 +86,8 @@ public sealed record RemoteCopy(QueueKey Queue, SpoolMarks Marks = SpoolMarks.No
     internal Clearance? Clearance { get; private init; }
 
     internal bool IsCounted => (Marks & Counted) != 0;
+
+    internal bool IsFeedback => (Marks & Feedback) != 0;
 
     public bool HasFailed => (Marks & SpoolMarks.Failed) != 0;
 
@@ -152,6 +157,8 @@ public sealed record SpoolRow(
     public int Shard => Remote?.Queue.Shard ?? Mailbox.Shard;
 
     internal bool IsArchiveCopy => (Traits & MessageTraits.ArchiveCopy) != 0;
+
+    internal bool IsSentCopy => (Traits & MessageTraits.SentCopy) != 0;
 
     public bool IsParked => NextAttempt is null;
 

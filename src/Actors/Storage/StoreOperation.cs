@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sieve;
@@ -273,6 +275,28 @@ public abstract record StoreOperation
     /// <summary>Records what Sieve scripts have seen or answered, and deletes the mailbox's expired marks.</summary>
     internal sealed record RecordSieveMarks(MailboxId Mailbox, ImmutableArray<DuplicateMark> Marks, DateTimeOffset Now)
         : StoreOperation;
+
+    /// <summary>
+    /// Queues lessons for the junk filters. It does nothing if the user has given enough of them today, or if the
+    /// tenant has opted out.
+    /// </summary>
+    internal sealed record RecordLessons(MailboxId Mailbox, LessonKind Kind, DateTimeOffset Now) : StoreOperation
+    {
+        /// <summary>Messages that are in the mailbox after the earlier operations of the write batch.</summary>
+        public ImmutableArray<MessageNumber> Numbers { get; init; } = [];
+
+        /// <summary>Set instead of <see cref="Numbers"/> for a message that is still in the spool.</summary>
+        public SpoolId? Spooled { get; init; }
+    }
+
+    /// <summary>Queues an event for each webhook that subscribes to it.</summary>
+    internal sealed record RecordEvent(WebhookEvent Event) : StoreOperation;
+
+    /// <summary>Deletes the counts of a DMARC or TLS report, in the write batch that queues the report.</summary>
+    internal sealed record TakeReportCounts(ImmutableArray<long> Ids) : StoreOperation;
+
+    /// <summary>Records that an address has not accepted a DMARC or TLS report, so that it gets no more.</summary>
+    internal sealed record RecordReportRefusal(string Address, DateTimeOffset Now) : StoreOperation;
 
     /// <summary>Ends a domain's backoff, if it has one, because it accepts mail again.</summary>
     public sealed record ClearTrouble(string Domain) : StoreOperation;

@@ -21,7 +21,7 @@ internal sealed class LoginRecorder : IAsyncDisposable
     private readonly TimeSpan _keepFor;
     private readonly TimeProvider _time;
     private readonly DelayedWrite _write;
-    private readonly BoundedCache<(AccountId, string, IPAddress), bool> _recorded;
+    private readonly BoundedCache<(AccountId, string, IPAddress, string?), bool> _recorded;
     private readonly List<RecentLogin> _waiting = [];
 
     /// <param name="options">Logins are kept as long as the trace, and not at all if it is turned off.</param>
@@ -35,9 +35,10 @@ internal sealed class LoginRecorder : IAsyncDisposable
     /// <summary>Logins before this time have expired.</summary>
     public DateTimeOffset Oldest => _time.GetUtcNow() - _keepFor;
 
-    public void Add(AccountId account, string protocol, IPAddress source)
+    /// <param name="person">See <see cref="RecentLogin.Person"/>.</param>
+    public void Add(AccountId account, string protocol, IPAddress source, string? person = null)
     {
-        if (_keepFor == TimeSpan.Zero || _recorded.TryGet((account, protocol, source), out _))
+        if (_keepFor == TimeSpan.Zero || _recorded.TryGet((account, protocol, source, person), out _))
         {
             return;
         }
@@ -47,8 +48,8 @@ internal sealed class LoginRecorder : IAsyncDisposable
         {
             if (_waiting.Count < WaitingMax)
             {
-                _recorded.Set((account, protocol, source), true);
-                _waiting.Add(new RecentLogin(account, protocol, text, _time.GetUtcNow()));
+                _recorded.Set((account, protocol, source, person), true);
+                _waiting.Add(new RecentLogin(account, protocol, text, _time.GetUtcNow()) { Person = person });
             }
         }
 
@@ -64,12 +65,12 @@ internal sealed class LoginRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the logins of these users that this node has not written yet.</summary>
+    /// <summary>Returns the own logins of these users that this node has not written yet.</summary>
     public List<RecentLogin> Waiting(HashSet<AccountId> accounts)
     {
         lock (_gate)
         {
-            return _waiting.FindAll(login => accounts.Contains(login.Account));
+            return _waiting.FindAll(login => login.Person is null && accounts.Contains(login.Account));
         }
     }
 
@@ -85,7 +86,7 @@ internal sealed class LoginRecorder : IAsyncDisposable
 
         // The order makes all nodes lock the rows in the same sequence.
         var newest = logins.OrderBy(static login => login.Account.Value).ThenByDescending(static login => login.Time)
-            .DistinctBy(static login => (login.Account, login.Protocol, login.Source));
+            .DistinctBy(static login => (login.Account, login.Protocol, login.Source, login.Person));
         foreach (var some in newest.Chunk(RowsPerWrite))
         {
             await _store.AddLoginsAsync(some, Oldest, CancellationToken.None);

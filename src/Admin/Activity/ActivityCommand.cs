@@ -60,8 +60,11 @@ internal static class ActivityCommand
                 $"users/{AdminClient.Escape(arguments.GetRequiredValue(address))}/logins",
                 ActivityJson.Default.PageRecentLoginView, cancellationToken);
             json.PrintListOr(arguments, logins.Items, ActivityJson.Default.RecentLoginView, () => terminal.Table(
-                ["Time (UTC)", "Protocol", "Address"],
-                [.. logins.Items.Select(login => new[] { TimeText.Write(login.Time), login.Protocol, login.Source })],
+                ["Time (UTC)", "Protocol", "Address", "Opened by"],
+                [
+                    .. logins.Items.Select(static login =>
+                        new[] { TimeText.Write(login.Time), login.Protocol, login.Source, login.Person ?? "" }),
+                ],
                 "There are no recent logins."));
         });
     }

@@ -54,8 +54,10 @@ internal sealed class ActivityOperations(
             return new Page<RecentLoginView>(
                 [
                     .. found.OrderByDescending(static login => login.Time)
-                        .DistinctBy(static login => (login.Protocol, login.Source)).Take(ActivityStore.LoginsPerUserMax)
-                        .Select(static login => new RecentLoginView(login.Time, login.Protocol, login.Source)),
+                        .DistinctBy(static login => (login.Protocol, login.Source, login.Person))
+                        .Take(ActivityStore.LoginsPerUserMax)
+                        .Select(static login =>
+                            new RecentLoginView(login.Time, login.Protocol, login.Source, login.Person)),
                 ],
                 null);
         });

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
@@ -24,6 +25,11 @@ internal sealed class AliasChanges(
             || await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not { } domain)
         {
             return Refusal.NotFound("alias", address);
+        }
+
+        if (GroupOperations.RefuseAliasChange(alias) is { } owned)
+        {
+            return owned;
         }
 
         // An alias with the name of a user is that user's forwarding, in which the own address means the mailbox.

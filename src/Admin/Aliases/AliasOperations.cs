@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
@@ -78,6 +79,11 @@ internal sealed class AliasOperations(
             return Refusal.NotFound("alias", address);
         }
 
+        if (GroupOperations.RefuseAliasChange(found) is { } refusal)
+        {
+            return refusal;
+        }
+
         var preview = await references.PreviewAliasAsync(caller, address, skipsQueue: false, cancellationToken);
         using var audit = caller.Audit("alias.remove", owned.Tenant, address).Set("targets", found.Targets, null);
         var change = await directory.RemoveAliasAsync(found.LocalPart, found.DomainName, cancellationToken);
@@ -85,7 +91,8 @@ internal sealed class AliasOperations(
         return Refusal.From(change, "alias", address);
     }
 
-    private static AliasView View(AliasRecord row) => new($"{row.LocalPart}@{row.DomainName}", row.Targets);
+    private static AliasView View(AliasRecord row) =>
+        new($"{row.LocalPart}@{row.DomainName}", row.Targets) { Group = row.Group?.Name };
 
     private async ValueTask<AliasRecord?> FindRecordAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
@@ -35,6 +36,11 @@ internal sealed class AppPasswordOperations(
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
+        }
+
+        if (SharedMailboxOperations.RefuseCredential(account) is { } shared)
+        {
+            return shared;
         }
 
         if (account.AppPasswords.Length >= AppPassword.CountMax)

@@ -8,11 +8,13 @@ internal static class CommandOverview
     private static readonly (string Heading, string[] Commands)[] s_groups =
     [
         ("Set up and run", ["init", "serve", "doctor", "check-config", "reload", "cluster", "jobs", "certificate"]),
-        ("Tenants and users", ["tenant", "domain", "user", "alias", "app-password", "directory", "quota", "search"]),
+        ("Tenants and users",
+            ["tenant", "domain", "user", "group", "alias", "app-password", "directory", "quota", "search"]),
         ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export", "move"]),
+        ("Sharing", ["shared-mailbox", "share", "master-login"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),
-        ("Reports", ["trace", "report", "activity", "usage", "totals", "audit"]),
-        ("Administrators", ["admin", "token", "second-factor", "password-rule"]),
+        ("Reports", ["trace", "report", "activity", "usage", "totals", "audit", "complaint", "webhook"]),
+        ("Administrators", ["admin", "token", "second-factor", "sso", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key"]),
         ("Tools", ["conformance", "load", "version", "completion"]),
     ];

@@ -50,6 +50,7 @@ internal static class ContainmentCommand
             $"sieve deactivate {user}");
         Section("Out-of-office reply", view.HasReply ? ["set"] : [], $"user reply {user} --off");
         Section("Second factor", view.HasSecondFactor ? ["set up"] : [], $"second-factor reset {user}");
+        Section("Shares", view.Shares > 0 ? [$"See \"mailcluster share list {user}\"."] : [], "share remove");
         Section(
             view.HasMoreQueued ? "Oldest queued mail" : "Queued mail",
             [.. view.Queued.Select(static one => $"from <{one.Sender}> to <{one.Recipient}>")],

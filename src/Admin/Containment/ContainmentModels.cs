@@ -16,7 +16,8 @@ internal sealed record ContainmentView(
     bool HasSecondFactor,
     [property: Description("The first 100 outbound copies that the user has sent or forwarded")]
     IReadOnlyList<QueuedCopyView> Queued,
-    bool HasMoreQueued);
+    bool HasMoreQueued,
+    [property: Description("How many shares give other users access to the mailbox")] int Shares);
 
 internal sealed record QueuedCopyView(string Sender, string Recipient, DateTimeOffset Queued, bool Forwarded);
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sharing;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Operations;
@@ -14,7 +15,7 @@ namespace MailCluster.Admin.Containment;
 /// <summary>Locks a thief out of an account. Unlike a suspended user, a contained one still receives mail.</summary>
 internal sealed class ContainmentOperations(
     CallerDirectory lookup, ContainmentStore store, ForwardingOperations forwarding, SieveOperations sieve,
-    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, AccountOptions options)
+    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, AccountOptions options, IShareStore shares)
 {
     private const int ShownMax = 100;
     private const int RowsPerCommit = 500;
@@ -38,7 +39,7 @@ internal sealed class ContainmentOperations(
                     .. queued.Take(ShownMax).Select(static row => new QueuedCopyView(
                         row.Envelope.Sender, row.Envelope.Recipient, row.Queued, row.Remote!.ForwardedBy is not null)),
                 ],
-                queued.Length > ShownMax);
+                queued.Length > ShownMax, (await shares.ListGrantsAsync(user.Id.Mailbox, null)).Length);
         });
 
     /// <summary>One commit does it all. Each node ends the user's sessions when it learns of that commit.</summary>

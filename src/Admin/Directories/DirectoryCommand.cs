@@ -154,7 +154,7 @@ internal static class DirectoryCommand
                     + (isStopped ? " Check the search base and the filters. If it is right, repeat with --yes." : ""));
             }
 
-            request = request with { Confirm = report.Counts.Suspended + report.Counts.AliasesRemoved };
+            request = request with { Confirm = report.Counts.Losses };
         }
     }
 

@@ -35,6 +35,11 @@ internal sealed record DirectoryUser(string Key, string Name, ImmutableArray<str
 /// <param name="Members">Distinguished names.</param>
 internal sealed record DirectoryGroup(string Name, ImmutableArray<string> Addresses, List<string> Members)
 {
+    /// <summary>The entry's permanent ids, the preferred one first. Without one, it gets only its aliases.</summary>
+    public ImmutableArray<string> Keys { get; init; } = [];
+
+    public string? CommonName { get; init; }
+
     public ImmutableArray<string> MemberUids { get; init; } = [];
 
     /// <inheritdoc cref="DirectoryUser.Ignored"/>

@@ -78,8 +78,12 @@ internal sealed record SyncRequest(
 
 internal sealed record SyncCounts(
     int Added = 0, int Linked = 0, int Renamed = 0, int Suspended = 0, int Resumed = 0, int AliasesSet = 0,
-    int AliasesRemoved = 0, int Forwarded = 0, int LoginsChanged = 0, int NamesSet = 0)
+    int AliasesRemoved = 0, int Forwarded = 0, int LoginsChanged = 0, int NamesSet = 0, int GroupsSet = 0,
+    int GroupsRemoved = 0)
 {
+    /// <summary>The number that confirms a sync which has stopped.</summary>
+    internal int Losses => Suspended + AliasesRemoved + GroupsRemoved;
+
     public int Total => Parts.Sum(static part => part.Count);
 
     private (int Count, string Text)[] Parts =>
@@ -87,7 +91,7 @@ internal sealed record SyncCounts(
         (Added, "users added"), (Linked, "users linked"), (Renamed, "users renamed"),
         (Suspended, "users suspended"), (Resumed, "users resumed"), (AliasesSet, "aliases set"),
         (AliasesRemoved, "aliases removed"), (Forwarded, "users forwarded"), (LoginsChanged, "logins changed"),
-        (NamesSet, "names set"),
+        (NamesSet, "names set"), (GroupsSet, "groups set"), (GroupsRemoved, "groups removed"),
     ];
 
     public override string ToString() => Total == 0 ? "no changes" : string.Join(
@@ -96,7 +100,8 @@ internal sealed record SyncCounts(
 
 internal sealed record SyncChange(
     [property: Description(
-        "add, link, rename, suspend, resume, close-login, open-login, forward, set-name, set-alias or remove-alias")]
+        "add, link, rename, suspend, resume, close-login, open-login, forward, set-name, set-alias, remove-alias, "
+        + "set-group or remove-group")]
     string Action, string Address, string Detail);
 
 internal sealed record SyncReport(

@@ -56,7 +56,10 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
         "displayName", "givenName", "sn", "cn",
     ];
 
-    public ImmutableArray<string> GroupAttributes => ["member", "uniqueMember", "memberUid", .. MailAttributes];
+    public ImmutableArray<string> GroupAttributes =>
+    [
+        "member", "uniqueMember", "memberUid", .. MailAttributes, .. KeyAttributes, settings.IdAttribute ?? "cn", "cn",
+    ];
 
     public ImmutableArray<string> MailAttributes =>
         ["mail", settings.MailAttribute, .. settings.AliasAttributes, .. RoutingAttributes.Names];
@@ -113,6 +116,8 @@ internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveD
     public DirectoryGroup GroupOf(LdapEntry entry) => new(
         entry.Name, AddressesOf(entry), [.. entry.Texts("member"), .. entry.Texts("uniqueMember").Select(WithoutUid)])
     {
+        Keys = [.. KeysOf(entry)],
+        CommonName = entry.Texts("cn").Min(StringComparer.Ordinal),
         MemberUids = [.. entry.Texts("memberUid")],
         Ignored = RoutingAttributes.In(entry, AddressesOf(entry)),
     };

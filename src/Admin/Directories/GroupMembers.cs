@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Admin.Directories;
 
@@ -14,7 +15,11 @@ internal sealed class GroupMembers
     private readonly Dictionary<DirectoryGroup, (string[] Recipients, DirectoryGroup[] Groups)> _members =
         new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>Compared by reference, because a contact with a user's address gives that user no rights.</summary>
+    private readonly HashSet<string> _contacts = new(ReferenceEqualityComparer.Instance);
+
     private int _visits;
+    private long _userVisits;
 
     /// <param name="users">The users who have a mailbox, with their addresses.</param>
     public GroupMembers(DirectoryContents contents, IEnumerable<(DirectoryUser Entry, string Address)> users)
@@ -33,7 +38,7 @@ internal sealed class GroupMembers
         {
             if (MailAddressText.TrySplitNew(address, false, out _, out _, out _))
             {
-                _ = recipients.TryAdd(DistinguishedName.Fold(name), address);
+                _ = (recipients.TryAdd(DistinguishedName.Fold(name), address), _contacts.Add(address));
             }
         }
 
@@ -83,6 +88,33 @@ internal sealed class GroupMembers
         // Each further address of the group gets the whole list too.
         Count((long)recipients.Count * (group.Addresses.Length - 1));
         return [.. recipients];
+    }
+
+    /// <summary>Lists the users of a group and of the groups in it, each once. It stops above the limit.</summary>
+    /// <param name="users">The users by address. A contact is not among them.</param>
+    /// <returns>Null if some members are unknown, or if all groups together are too large.</returns>
+    public List<SyncedMember>? UsersOf(DirectoryGroup group, IReadOnlyDictionary<string, SyncedMember> users, int limit)
+    {
+        var found = new HashSet<SyncedMember>(ReferenceEqualityComparer.Instance);
+        var seen = new HashSet<DirectoryGroup>(ReferenceEqualityComparer.Instance) { group };
+        var waiting = new Queue<DirectoryGroup>([group]);
+        while (found.Count <= limit && waiting.TryDequeue(out var next))
+        {
+            var (direct, nested) = _members[next];
+            if (next.IsIncomplete || (_userVisits += 1 + direct.Length + nested.Length) > VisitsMax)
+            {
+                return null;
+            }
+
+            found.UnionWith(direct.Where(address => !_contacts.Contains(address))
+                .Select(users.GetValueOrDefault).OfType<SyncedMember>());
+            foreach (var inner in nested.Where(seen.Add))
+            {
+                waiting.Enqueue(inner);
+            }
+        }
+
+        return [.. found];
     }
 
     private void Count(long visits) => _visits = _visits + visits <= VisitsMax ? _visits + (int)visits

@@ -9,7 +9,8 @@ internal static class RoutingAttributes
     public const string Target = "targetAddress";
 
     private const string Forwards = "The mail is not forwarded. Use \"user forward\" or a local alias.";
-    private const string Restricts = "The address accepts mail from every sender.";
+    private const string Restricts =
+        "The address accepts mail from every sender, unless \"group set --writers\" restricts it.";
 
     /// <summary>Those of Exchange, and of OpenLDAP's misc.schema, qmail.schema and similar ones.</summary>
     private static readonly Dictionary<string, string> Consequences = new()

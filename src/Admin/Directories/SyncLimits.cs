@@ -26,13 +26,19 @@ internal static class SyncLimits
         // It is expected that a suspended user's own aliases go too.
         bool IsLost(StoredAlias alias) => gone.Contains(alias.Address) && !alias.Targets.All(leavers.Contains);
         var (lostGroups, lostAliases) = (groups.Count(IsLost), aliases.Count(IsLost));
-        return leavers.Count + gone.Count <= confirmed ? null
+
+        // The rights of a removed group do not return with its entry.
+        var grantees = tenant.Groups.Count(static group => group is { Key: not null, HasRights: true });
+        var lostGrantees = steps[SyncAction.RemoveGroup].Count(static step => step.Group!.Stored!.HasRights);
+        return leavers.Count + gone.Count + lostGrantees <= confirmed ? null
             : leavers.Count > ShareOf(active, 1) || (leavers.Count > 0 && plan.Users == 0)
                 ? $"The sync would suspend {leavers.Count} of {active} users."
             : gone.Count > (limit ?? TenthOf(aliases.Count)) || lostAliases > ShareOf(aliases.Count, 2)
                 ? $"The sync would remove {gone.Count} of {aliases.Count} aliases."
             : lostGroups > ShareOf(groups.Count, 1) || (lostGroups > 0 && plan.Groups == 0 && limit is null)
                 ? $"The sync would remove {lostGroups} of {groups.Count} group addresses."
+            : lostGrantees > ShareOf(grantees, 1) || (lostGrantees > 0 && lostGrantees == grantees && limit is null)
+                ? $"The sync would remove {lostGrantees} of {grantees} groups that have rights."
             : null;
 
         int ShareOf(int total, int always) => limit ?? Math.Min(TenthOf(total), Math.Max(total / 3, always));

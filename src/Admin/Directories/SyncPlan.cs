@@ -5,6 +5,7 @@ using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Admin.Directories;
 
@@ -282,7 +283,9 @@ internal sealed class SyncPlan
                 _steps.Add(new(SyncAction.Resume, person.Address!) { User = user });
             }
 
-            if (person is { Entry: { IsDisabled: false, HasNoLogin: var hasNoLogin } } && hasNoLogin != user.HasNoLogin)
+            // An earlier version has closed the login without making the user a shared mailbox.
+            if (person is { Entry: { IsDisabled: false, HasNoLogin: var hasNoLogin } }
+                && (hasNoLogin != user.HasNoLogin || (hasNoLogin && !user.IsShared)))
             {
                 _steps.Add(new(SyncAction.SetLogin, person.Address!) { User = user, HasNoLogin = hasNoLogin });
             }
@@ -369,9 +372,18 @@ internal sealed class SyncPlan
     private void PlanAliases(List<Person> people, HashSet<HostedAddress> forwarded)
     {
         var wanted = new Dictionary<HostedAddress, SyncStep>();
+        var members = new GroupMembers(_directory, people.Select(static one => (one.Entry, one.Address!.ToString())));
+        var groups = new GroupPlan(
+            _directory, _tenant, members,
+            people.ToDictionary(
+                static one => one.Address!.ToString(),
+                static one => new SyncedMember(one.User?.Id, one.Address!, one.Entry.Key)),
+            group => group.Addresses.Any(address => HostedOrNull(address) is not null));
+        _steps.AddRange(groups.Steps);
 
         // An address that two entries list stays where it points now.
-        foreach (var alias in RequestedAliases(people).OrderBy(one => !IsStored(one.Address, one.Targets)))
+        foreach (var alias in RequestedAliases(people, members, groups)
+            .OrderBy(one => !IsStored(one.Address, one.Targets)))
         {
             var address = alias.Address;
             if (IsLocalAlias(address) && IsStored(address, alias.Targets))
@@ -390,7 +402,7 @@ internal sealed class SyncPlan
         {
             if (_steps[index] is { Action: SyncAction.Rename } step && wanted.Remove(step.User!.Address, out var kept))
             {
-                _steps[index] = step with { Targets = kept.Targets, IsGroup = kept.IsGroup };
+                _steps[index] = step with { Targets = kept.Targets, IsGroup = kept.IsGroup, GroupKey = kept.GroupKey };
             }
         }
 
@@ -398,6 +410,7 @@ internal sealed class SyncPlan
                 && !forwarded.Contains(alias.Address))
             .Select(static alias => new SyncStep(SyncAction.RemoveAlias, alias.Address)));
         _steps.AddRange(wanted.Values.Where(alias => !IsStored(alias.Address, alias.Targets)
+            || _aliases[alias.Address].GroupKey != alias.GroupKey
             || (alias.Targets.Length == 1 && _aliases[alias.Address].IsGroup != alias.IsGroup)));
     }
 
@@ -405,7 +418,7 @@ internal sealed class SyncPlan
         _aliases.TryGetValue(address, out var alias)
         && alias.Targets.SequenceEqual(targets, StringComparer.OrdinalIgnoreCase);
 
-    private IEnumerable<SyncStep> RequestedAliases(List<Person> people)
+    private IEnumerable<SyncStep> RequestedAliases(List<Person> people, GroupMembers members, GroupPlan groups)
     {
         foreach (var person in people)
         {
@@ -428,7 +441,6 @@ internal sealed class SyncPlan
                 address.ToString(), "Skipped, because it is a dynamic group or a public folder. Add an alias.");
         }
 
-        var members = new GroupMembers(_directory, people.Select(static one => (one.Entry, one.Address!.ToString())));
         foreach (var group in _directory.Groups.OrderBy(static group => group.Name, StringComparer.Ordinal))
         {
             if (Hosted(group.Addresses) is not [var first, ..] addresses)
@@ -451,7 +463,10 @@ internal sealed class SyncPlan
             {
                 if ((recipients ?? _aliases.GetValueOrDefault(address)?.Targets) is [_, ..] targets)
                 {
-                    yield return new(SyncAction.SetAlias, address) { Targets = targets, IsGroup = true };
+                    yield return new(SyncAction.SetAlias, address)
+                    {
+                        Targets = targets, IsGroup = true, GroupKey = groups.KeyOf(group),
+                    };
                 }
             }
         }

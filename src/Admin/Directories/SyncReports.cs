@@ -21,7 +21,8 @@ internal static class SyncReports
                 kinds[SyncAction.Add].Count(), kinds[SyncAction.Link].Count(), kinds[SyncAction.Rename].Count(),
                 kinds[SyncAction.Suspend].Count(), kinds[SyncAction.Resume].Count(), kinds[SyncAction.SetAlias].Count(),
                 kinds[SyncAction.RemoveAlias].Count(), kinds[SyncAction.Forward].Count(),
-                kinds[SyncAction.SetLogin].Count(), kinds[SyncAction.SetName].Count()),
+                kinds[SyncAction.SetLogin].Count(), kinds[SyncAction.SetName].Count(),
+                kinds[SyncAction.SetGroup].Count(), kinds[SyncAction.RemoveGroup].Count()),
             Changes = [.. kinds.SelectMany(static kind => kind.Take(ChangesPerKind)).Select(Describe)],
         };
     }
@@ -53,9 +54,15 @@ internal static class SyncReports
             SyncAction.SetName => ("set-name", step.DisplayName!),
             SyncAction.Resume => ("resume", ""),
             SyncAction.RemoveAlias => ("remove-alias", ""),
+            SyncAction.RemoveGroup => ("remove-group", step.Group!.Stored!.HasRights ? "with its rights" : ""),
+            SyncAction.SetGroup => ("set-group", string.Join(", ", ((string[])
+            [
+                step.Group!.Stored is { Name: var before } && before != step.Group.Name ? $"was {before}" : "",
+                step.Group.Members is { Count: var count } ? $"members: {count}" : "",
+            ]).Where(static part => part.Length > 0))),
             _ => ("set-alias", string.Join(", ", step.Targets.Take(TargetsShown))
                 + (step.Targets.Length > TargetsShown ? $" and {step.Targets.Length - TargetsShown} more" : "")),
         };
-        return new(action, step.Address.ToString(), detail);
+        return new(action, step.Group is { } group ? $"${group.Name}" : step.Address.ToString(), detail);
     }
 }

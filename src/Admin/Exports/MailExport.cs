@@ -131,6 +131,13 @@ internal sealed class MailExport(
     /// <summary>The tenant comes last, so that an import has linked the users before its directory syncs.</summary>
     private async Task WriteSettingsAsync(SettingsExport settings, CancellationToken cancellationToken)
     {
+        // The tenant comes first, because the settings of domains and users name its groups.
+        if (IsTenant)
+        {
+            await settings.AddAsync(
+                new(OwnerKind.Tenant, plan.Tenant.Id.Value, plan.Tenant.Name), null, null, cancellationToken);
+        }
+
         foreach (var domain in plan.Domains)
         {
             if (IsTenant)
@@ -145,12 +152,6 @@ internal sealed class MailExport(
                     new(OwnerKind.User, user.Mailbox.Value, $"{user.LocalPart}@{domain.Name}"), domain.Name,
                     user.LocalPart, cancellationToken);
             }
-        }
-
-        if (IsTenant)
-        {
-            await settings.AddAsync(
-                new(OwnerKind.Tenant, plan.Tenant.Id.Value, plan.Tenant.Name), null, null, cancellationToken);
         }
 
         await settings.FlushAsync();
@@ -220,9 +221,12 @@ internal sealed class MailExport(
             {
                 var page =
                     await store.Directory.ListAliasesAsync(domain.Name, after, AliasesPerPage, cancellationToken);
-                foreach (var alias in page.Where(alias => alias.Domain == domain.Id))
+
+                // The address of a local group has no targets of its own. It is one of the settings.
+                foreach (var alias in page.Where(alias => alias.Domain == domain.Id && alias.Group?.OwnTargets != 0))
                 {
-                    yield return RowOf(alias);
+                    yield return RowOf(
+                        alias.Group is { } group ? alias with { Targets = alias.Targets[..group.OwnTargets] } : alias);
                 }
 
                 after = page.Length == AliasesPerPage ? page[^1].LocalPart : null;

@@ -1,15 +1,18 @@
 using System.Globalization;
 using System.Text.Json;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Sending;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Stores;
 
@@ -51,8 +54,13 @@ internal static class SettingChecks
                 && (row["name"] == DomainSettingStore.DkimRotationDays || !row.ContainsKey("due")),
             "domain_claim" => MailAddressText.DomainFault(row["name"]) is null,
             "administrator" or "api_token" =>
-                Grant.CheckName(row["name"]) is null && row["folded"] == Folded.Tenant(row["name"]),
+                Operations.Grant.CheckName(row["name"]) is null && row["folded"] == Folded.Tenant(row["name"]),
             "tenant_directory" => DirectorySettings.Parse(row["settings"]) is not null,
+            "user_group" => GroupText.IsName(row["name"]) && row["folded"] == Folded.Person(row["name"]),
+            "group_address" => MailAddressText.TrySplitNew($"{row["local_part"]}@a.test", false, out _, out _, out _)
+                && row["folded"] == Folded.LocalPart(row["local_part"]) && row["folded"] != AddressName.Postmaster,
+            "share" => Enum.Parse<ShareKind>(row["kind"]) == ShareKind.Mailbox ? row["name"].Length == 0
+                : row["name"].Length > 0 && !Enum.Parse<AccessRights>(row["rights"]).Has(AccessRights.SendAs),
             _ when Declares("stored_key") => ArePasswords(row),
             _ when Declares("display_name") => PersonName.IsValid(row.GetValueOrDefault("display_name", "")),
             _ when Declares("retention_days") =>

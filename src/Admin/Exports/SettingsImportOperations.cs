@@ -16,7 +16,7 @@ internal sealed class SettingsImportOperations(
     public async Task<Outcome<SettingsImportView>> ImportAsync(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
-        if ((caller.Require(import.Trust ? Permission.ChangeHost : Permission.ChangeTenant) ?? Check(import))
+        if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import))
             is { } refusal)
         {
             return refusal;
@@ -52,4 +52,8 @@ internal sealed class SettingsImportOperations(
             ? Refusal.Invalid(
                 "The request", $"A part may have {SettingsExport.EntriesPerPart} entries with {RowsMax} rows in all.")
         : null;
+
+    /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
+    private static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
+        ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot import with --trust."));
 }

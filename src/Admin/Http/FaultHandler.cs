@@ -10,8 +10,14 @@ namespace MailCluster.Admin.Http;
 /// Answers 400 for a request that cannot be read, and 503 when the store is unavailable. Any other exception is a bug
 /// and becomes 500.
 /// </summary>
-internal sealed class FaultHandler(IProblemDetailsService problems) : IExceptionHandler
+internal sealed partial class FaultHandler(
+    IProblemDetailsService problems, TimeProvider time, ILogger<FaultHandler> log) : IExceptionHandler
 {
+    /// <summary>During an outage, any client can make a request fail.</summary>
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
+
+    private long _loggedAt;
+
     /// <summary>Says what is wrong with a JSON body, and where.</summary>
     public static string Describe(JsonException fault)
     {
@@ -56,8 +62,19 @@ internal sealed class FaultHandler(IProblemDetailsService problems) : IException
             return ValueTask.FromResult(false);
         }
 
+        if (exception is StoreUnavailableException { Message: not SecretProtector.NoKey }
+            && (_loggedAt == 0 || time.GetElapsedTime(_loggedAt) >= LogInterval))
+        {
+            // The cause is logged instead of returned, because it may name the database.
+            _loggedAt = time.GetTimestamp();
+            StoreUnavailable(log, exception.Message);
+        }
+
         httpContext.Response.StatusCode = problem.Status!.Value;
         return problems.TryWriteAsync(
             new ProblemDetailsContext { HttpContext = httpContext, ProblemDetails = problem });
     }
+
+    [LoggerMessage(4320, LogLevel.Warning, "An admin request failed because the store is unavailable: {Problem}")]
+    private static partial void StoreUnavailable(ILogger log, string problem);
 }

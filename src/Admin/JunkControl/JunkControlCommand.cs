@@ -10,7 +10,7 @@ namespace MailCluster.Admin.JunkControl;
 internal static class JunkControlCommand
 {
     public static void AddTo(AdminCommands commands) =>
-        commands.AddGroup("junk", "Shows the state of DNS block lists and greylisting", Status, Check);
+        commands.AddGroup("junk", "Shows the state of block lists, greylisting and junk learning", Status, Check);
 
     private static Command Status(Terminal terminal, AdminTarget target)
     {

@@ -53,7 +53,8 @@ internal sealed class MoveSelection
             users.AddRange(each.Contains('@', StringComparison.Ordinal)
                 ? [await client.GetAsync($"users/{escaped}", UserJson.Default.UserView, cancel)]
                 : (await client.ListAsync($"domains/{escaped}/users", UserJson.Default.PageUserView, cancel))
-                    .Where(static user => user.CanLogIn || user.Move is not null || !IsPostmaster(user)));
+                    .Where(static user => user.CanLogIn || user.Shared
+                        || user.Move is not null || !IsPostmaster(user)));
         }
 
         return [.. users.DistinctBy(static user => user.Number)];

@@ -34,7 +34,7 @@ internal sealed class AccessOperations(
         }
 
         var granted = new List<AccessView>();
-        foreach (var tenant in found.Value.Where(static user => ObstacleOf(user) is null)
+        foreach (var tenant in found.Value.Where(user => ObstacleOf(caller, user) is null)
             .GroupBy(static user => user.Tenant))
         {
             granted.AddRange(request.Access == AccessRequest.Invitation
@@ -43,8 +43,8 @@ internal sealed class AccessOperations(
         }
 
         var skipped = found.Value.ExceptBy(granted.Select(static one => one.Address), static user => user.Address)
-            .Select(static user =>
-                new SkippedUser(user.Address, ObstacleOf(user) ?? "The user was changed meanwhile. Try again."));
+            .Select(user => new SkippedUser(
+                user.Address, ObstacleOf(caller, user) ?? "The user was changed meanwhile. Try again."));
         return new AccessList(granted, [.. skipped]);
     }
 
@@ -73,8 +73,10 @@ internal sealed class AccessOperations(
     private static Refusal? RequireStaff(Caller caller) =>
         caller.Require(Permission.ReadTenant) ?? caller.Require(Permission.ResetPassword);
 
-    private static string? ObstacleOf(AccountRecord user) =>
-        user.DirectoryKey is not null ? "The password is kept in a directory."
+    private static string? ObstacleOf(Caller caller, AccountRecord user) =>
+        caller.RequireForCredentials(user) is { } refusal ? refusal.Detail
+        : user.IsShared ? "A shared mailbox has no password. Its members open it with their own."
+        : user.DirectoryKey is not null ? "The password is kept in a directory."
         : user.Suspended ? "The user is suspended."
         : user.IsContained ? "The account is contained. Release it first."
         : null;

@@ -25,7 +25,18 @@ internal enum SecondStep
 /// <summary>An administrator or a mailbox user who can log in to the console.</summary>
 /// <param name="Id">The id of the account, or the negated id of the administrator. It is never reused.</param>
 /// <param name="Stamp">Changes with the password. A web session that has another stamp must end.</param>
-internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step, bool MustChangePassword = false);
+internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step, bool MustChangePassword = false)
+{
+    /// <inheritdoc cref="AccountRecord.ProviderSubject"/>
+    public string? ProviderSubject { get; init; }
+
+    /// <summary>This is never true for an administrator, who must be able to repair the provider's settings.</summary>
+    public bool RequiresProvider { get; init; }
+
+    /// <summary>Whether a session may go on.</summary>
+    /// <param name="subject">The person whom the provider named when the session began. Null after a password.</param>
+    public bool Admits(string? subject) => subject is null ? !RequiresProvider : subject == ProviderSubject;
+}
 
 /// <summary>Checks the passwords of console logins. The caller applies the limits on failed logins.</summary>
 internal sealed class Authenticator(AdministratorStore administrators, PasswordVerifier verifier, ISqlEngine engine)
@@ -71,7 +82,7 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         };
     }
 
-    /// <summary>Reads the current state. Returns null if the person was removed or is suspended.</summary>
+    /// <summary>Reads the current state. Returns null if the person is removed, suspended or has no login.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task<Login?> FindAsync(long id, CancellationToken cancellationToken) => id < 0
         ? Of(await administrators.FindAsync(-id, cancellationToken))
@@ -80,13 +91,17 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
     private static Login? Of(AdministratorRow? row) => row is null or { IsTenantSuspended: true } ? null : new(
         -row.Id, Stamp(row.Keys.StoredKey.AsSpan()),
         new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id },
-        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor));
+        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor)) { ProviderSubject = row.ProviderSubject };
 
-    private static Login? Of(AccountRecord? user) => user is not { Suspended: false, IsContained: false } ? null : new(
+    private static Login? Of(AccountRecord? user) => user is not { Suspended: false, HasNoLogin: false } ? null : new(
         user.Id.Value,
         Stamp(user.Keys is { } keys ? keys.StoredKey.AsSpan() : Encoding.UTF8.GetBytes(user.ForeignHash ?? "")),
         new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },
-        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword);
+        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword)
+    {
+        ProviderSubject = user.ProviderSubject,
+        RequiresProvider = user.RequiresProvider,
+    };
 
     private static long Stamp(ReadOnlySpan<byte> credential) =>
         BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(credential));

@@ -66,7 +66,8 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
             Permission.ReadMailbox or Permission.ResetPassword => true,
             Permission.ChangeMailbox => Role != Role.HelpDesk,
             Permission.ReadTenant => Role >= Role.HelpDesk,
-            Permission.ChangeTenant or Permission.ReadAccess => Role >= Role.TenantAdministrator,
+            Permission.ChangeTenant or Permission.ReadAccess or Permission.GrantMasterLogin =>
+                Role >= Role.TenantAdministrator,
             Permission.ReadHost => Role >= Role.HelpDesk && Tenant is null,
             _ => IsHost,
         };
@@ -80,6 +81,11 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
             is Permission.ReadMailbox or Permission.ReadTenant or Permission.ReadAccess or Permission.ReadHost
             ? null : s_readOnly;
     }
+
+    /// <summary>Refuses a caller who could gain a master login by replacing this user's credentials.</summary>
+    public Refusal? RequireForCredentials(AccountRecord user) =>
+        !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
+        : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
 
     /// <summary>Whether the caller can reach the objects of this tenant. Null means those of the host.</summary>
     public bool Manages(TenantId? tenant) => Role != Role.User && (Tenant is null || Tenant == tenant);

@@ -28,4 +28,9 @@ internal enum Permission
     ReadHost,
 
     ChangeHost,
+
+    /// <summary>
+    /// Lets a user open all mailboxes of the tenant, or replaces the credentials of such a user.
+    /// </summary>
+    GrantMasterLogin,
 }

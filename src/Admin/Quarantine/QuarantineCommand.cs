@@ -21,15 +21,18 @@ internal static class QuarantineCommand
             Description = "Turns the quarantine on and keeps new messages this long, such as 12h or 30d (default: 30d)",
         };
         var off = new Option<bool>("--off") { Description = "Delivers the tenant's junk to the Junk folders again" };
+        var users = Switch("--users", "Turns the quarantine on, and lets users see and release their own messages");
+        var digest = Switch("--digest", "Turns the quarantine on, and sends users a daily list of new messages");
         var command = new Command("set", "Turns a tenant's quarantine on or off, or shows the setting")
         {
-            tenant, on, keepFor, off,
+            tenant, on, keepFor, off, users, digest,
         };
         command.Validators.Add(result =>
         {
-            if (result.GetValue(off) && (result.GetValue(on) || result.GetResult(keepFor) is not null))
+            if (result.GetValue(off) && (result.GetValue(on)
+                || (result.GetResult(keepFor) ?? result.GetResult(users) ?? result.GetResult(digest)) is not null))
             {
-                result.AddError("--off cannot be combined with --on or --keep-for.");
+                result.AddError("--off cannot be combined with --on or --keep-for, or with --users or --digest.");
             }
         });
         command.SetExamples("quarantine set 'Example Ltd' --keep-for 14d", "quarantine set 'Example Ltd' --off");
@@ -37,14 +40,25 @@ internal static class QuarantineCommand
         {
             var (name, type) = (arguments.GetRequiredValue(tenant), QuarantineJson.Default.QuarantineSettings);
             var path = $"tenants/{AdminClient.Escape(name)}/quarantine";
-            var isOn = arguments.GetValue(on) || arguments.GetValue(keepFor) is not null;
+            var wanted = new QuarantineSettings(
+                false, arguments.GetValue(keepFor), IsOn(arguments.GetValue(users)), IsOn(arguments.GetValue(digest)));
+            var isOn = arguments.GetValue(on) || wanted != new QuarantineSettings(false);
             var settings = isOn || arguments.GetValue(off)
-                ? await client.PutAsync(path, new(isOn, arguments.GetValue(keepFor)), type, type, cancellationToken)
+                ? await client.PutAsync(path, wanted with { Enabled = isOn }, type, type, cancellationToken)
                 : await client.GetAsync(path, type, cancellationToken);
             terminal.Line(settings.Enabled ? $"Junk for {name} is kept in quarantine for {settings.KeepFor}."
                 : $"Junk for {name} is delivered to the Junk folders.");
+            if (settings is { Users: false } or { Digest: true })
+            {
+                terminal.Line(settings.Users is false ? "Users cannot see it." : "Users get a daily digest.");
+            }
         });
     }
+
+    private static Option<string> Switch(string name, string description) =>
+        new Option<string>(name) { Description = description }.AcceptOnlyFromAmong("on", "off");
+
+    private static bool? IsOn(string? state) => state is null ? null : state == "on";
 
     private static Command List(Terminal terminal, AdminTarget target)
     {

@@ -36,5 +36,14 @@ internal static class QuarantineEndpoints
                 (string id, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
                     quarantine.RemoveAsync(caller, id, cancel).NoContentAsync())
             .Describe("removeQuarantined", "Deletes a quarantined message without a bounce", 404);
+        api.MapGet("/users/{address}/quarantine",
+                (string address, string? q, [AsParameters] PageRequest page, Caller caller,
+                    QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.SearchOfUserAsync(caller, address, q, page, cancel).OkAsync())
+            .Describe("searchUserQuarantine", "Lists a user's quarantined messages, newest first", 404);
+        api.MapPost("/users/{address}/quarantine/{id}/release",
+                (string address, string id, Caller caller, QuarantineOperations quarantine, CancellationToken cancel) =>
+                    quarantine.ReleaseOfUserAsync(caller, address, id, cancel).NoContentAsync())
+            .Describe("releaseUserQuarantined", "Delivers one of a user's quarantined messages", 404);
     }
 }

@@ -7,7 +7,11 @@ namespace MailCluster.Admin.Quarantine;
 
 internal sealed record QuarantineSettings(
     [property: Description("Quarantines the tenant's junk instead of delivering it to Junk folders")] bool Enabled,
-    [property: Description("How long new entries are kept, such as 12h or 30d. Default: 30d")] string? KeepFor = null);
+    [property: Description("How long new entries are kept, such as 12h or 30d. Default: 30d")] string? KeepFor = null,
+    [property: Description("Users see and release their own entries. Default: unchanged, at first true")]
+    bool? Users = null,
+    [property: Description("Users get a daily list of their new entries. Default: unchanged, at first false")]
+    bool? Digest = null);
 
 internal readonly record struct QuarantineRequest(
     [property: Description("Lists only this tenant's entries")] string? Tenant,
@@ -24,7 +28,11 @@ internal sealed record QuarantinedView(
     string Subject,
     string Reason,
     long Octets,
-    [property: Description("The message's header. Null in a list")] string? Header = null);
+    [property: Description("The message's header. Null in a list")] string? Header = null)
+{
+    [Description("False if only an administrator can release the message")]
+    public bool UserCanRelease { get; init; }
+}
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(QuarantineSettings))]

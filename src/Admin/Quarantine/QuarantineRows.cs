@@ -4,6 +4,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Stores;
@@ -16,7 +17,7 @@ namespace MailCluster.Admin.Quarantine;
 /// </summary>
 internal sealed class QuarantineRows(
     QuarantineStore store, ISpoolStore spool, Spool delivery, ICommitter committer, HeldJunkOptions options,
-    QuarantineSize size, PolicyMetrics metrics, MailTrace trace, TimeProvider time)
+    QuarantineSize size, PolicyMetrics metrics, MailTrace trace, JunkOptions junk, TimeProvider time)
 {
     /// <summary>Returns the form in which a junk row is stored in the quarantine.</summary>
     public static SpoolRow Parked(SpoolRow row, TenantId tenant) => row with
@@ -73,7 +74,12 @@ internal sealed class QuarantineRows(
             Traits = row.Traits & ~MessageTraits.Junk,
             Remote = row.Mailbox == default ? remote with { Marks = remote.Marks & ~SpoolMarks.Quarantined } : null,
         };
-        if (!await TakeAsync([row], new StoreOperation.InsertSpool(released), Record(audit)))
+        var lesson = new StoreOperation.RecordLessons(row.Mailbox, LessonKind.NotJunk, released.Queued)
+        {
+            Spooled = released.Id,
+        };
+        StoreOperation[] lessons = junk.Learns && row.Mailbox != default ? [lesson] : [];
+        if (!await TakeAsync([row], [new StoreOperation.InsertSpool(released), Record(audit), .. lessons]))
         {
             return false;
         }

@@ -10,25 +10,27 @@ namespace MailCluster.Admin.Quotas;
 internal static class QuotaCommand
 {
     private const string Values = "none, or inherit (from the domain, the tenant or the configuration)";
+    private const string NameArgument = "name";
+    private const string TenantOption = "--tenant";
 
-    private static readonly Argument<string?> Name = new("name")
+    public static void AddTo(AdminCommands commands) => commands.AddGroup(
+        "quota", "Manages storage quotas and retention times", Show, Set);
+
+    private static Argument<string?> Name() => new(NameArgument)
     {
         Description = "A mailbox (name@domain) or a domain",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<string?> Tenant =
-        new("--tenant") { Description = "Selects this tenant instead of a mailbox or a domain" };
-
-    public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "quota", "Manages storage quotas and retention times", Show, Set);
+    private static Option<string?> Tenant() =>
+        new(TenantOption) { Description = "Selects this tenant instead of a mailbox or a domain" };
 
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var json = JsonOption.ForObject(terminal);
         var command = new Command("show", "Shows the limits in force and where each comes from")
         {
-            Name, Tenant, json,
+            Name(), Tenant(), json,
         };
         RequireOneName(command);
         command.SetExamples("quota show ann@example.test", "quota show --tenant 'Example Ltd'");
@@ -58,7 +60,7 @@ internal static class QuotaCommand
         };
         var command = new Command("set", "Sets the given limits and leaves the others unchanged")
         {
-            Name, Tenant, storage, warning, retention,
+            Name(), Tenant(), storage, warning, retention,
         };
         RequireOneName(command);
         command.Validators.Add(result =>
@@ -78,13 +80,14 @@ internal static class QuotaCommand
                 arguments.GetValue(storage), arguments.GetValue(warning), arguments.GetValue(retention));
             await client.SendAsync(
                 HttpMethod.Patch, Path(arguments), limits, QuotaJson.Default.NewLimits, cancellationToken);
-            terminal.Line($"The limits of {arguments.GetValue(Tenant) ?? arguments.GetValue(Name)} were set.");
+            var name = arguments.GetValue<string?>(TenantOption) ?? arguments.GetValue<string?>(NameArgument);
+            terminal.Line($"The limits of {name} were set.");
         });
     }
 
     private static void RequireOneName(Command command) => command.Validators.Add(result =>
     {
-        if (result.GetValue(Name) is null == result.GetValue(Tenant) is null)
+        if (result.GetValue<string?>(NameArgument) is null == result.GetValue<string?>(TenantOption) is null)
         {
             result.AddError("Name one mailbox or domain, or a --tenant.");
         }
@@ -92,7 +95,8 @@ internal static class QuotaCommand
 
     private static string Path(ParseResult arguments)
     {
-        var (kind, name) = (arguments.GetValue(Tenant), arguments.GetValue(Name)) switch
+        var given = (arguments.GetValue<string?>(TenantOption), arguments.GetValue<string?>(NameArgument));
+        var (kind, name) = given switch
         {
             ({ } tenant, _) => ("tenants", tenant),
             (_, { } mailbox) when mailbox.Contains('@') => ("mailboxes", mailbox),

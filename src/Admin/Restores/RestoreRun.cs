@@ -52,6 +52,9 @@ internal sealed class RestoreRun(
                 _ => throw new InvalidDataException("The backup has an entry that is damaged or out of order."),
             });
         }
+
+        using var audit = caller.Audit("share.restore", _tenant, start.Tenant.Name).Set("restore", null, _view.Id);
+        (await directory.FinishAsync(cancellationToken)).ForEach(WarnOf);
     }
 
     /// <summary>The list is immutable, because another thread reports the progress.</summary>
@@ -233,7 +236,7 @@ internal sealed class RestoreRun(
 
         foreach (var note in placed.Notes.Where(static note => note.Problem is not null))
         {
-            Warn($"Not restored: {note.Setting} of {note.Owner}: {note.Problem}.");
+            WarnOf(note);
         }
 
         if (placed.Obstacle is { } obstacle)
@@ -244,6 +247,8 @@ internal sealed class RestoreRun(
 
         return placed;
     }
+
+    private void WarnOf(SettingNote note) => Warn($"Not restored: {note.Setting} of {note.Owner}: {note.Problem}.");
 
     private void Warn(string text) => _view = _view with { Warnings = Append(_view.Warnings, text, WarningsMax) };
 }

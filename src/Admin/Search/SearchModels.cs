@@ -19,7 +19,8 @@ internal sealed record FoundUserView(
     [property: Description("By any protocol, exact to an hour; null if none is recorded")] DateTimeOffset? LastLogin,
     bool HasSecondFactor, bool CanLogIn,
     [property: Description("The expiry of an unused invitation link")] DateTimeOffset? InvitationExpires,
-    [property: Description("The account was stolen, and is locked until it is released")] bool Contained);
+    [property: Description("The account was stolen, and is locked until it is released")] bool Contained,
+    [property: Description("The account is a shared mailbox")] bool Shared);
 
 /// <summary>Sorts and filters a list of users.</summary>
 internal readonly record struct UserListRequest(
@@ -29,7 +30,7 @@ internal readonly record struct UserListRequest(
     public const string SortForms = "address, name, last-login or storage; add -desc for descending order";
 
     public const string StateForms =
-        "active, suspended, invited, no-password, no-login, second-factor or no-second-factor";
+        "active, suspended, invited, shared, no-password, no-login, second-factor or no-second-factor";
 }
 
 internal sealed record FoundAliasView(string Address, IReadOnlyList<string> Targets);

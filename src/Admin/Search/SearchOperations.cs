@@ -50,7 +50,7 @@ internal sealed class SearchOperations(
             row => new FoundUserView(
                 row.Address, row.Tenant, row.IsSuspended, row.Octets, limits[row.Id], row.Name,
                 unwritten[row.Id].Append(row.LastLogin).Max(), row.HasSecondFactor, row.HasPassword,
-                row.InvitationExpires, row.IsContained),
+                row.InvitationExpires, row.IsContained, row.IsShared),
             row => selection.Value.HasDefaultOrder
                 ? row.Address : FormattableString.Invariant($"{selection.Value.Offset + page.Rows}"));
     }

@@ -31,6 +31,11 @@ internal sealed class SecondFactorOperations(
             return Refusal.NotFound("user", address);
         }
 
+        if (caller.RequireForCredentials(user) is { } isMaster)
+        {
+            return isMaster;
+        }
+
         using var audit = caller.Audit("second-factor.reset", user);
         return Refusal.From(await ResetAsync(user.Id.Value, audit, cancellationToken), "user", address);
     }

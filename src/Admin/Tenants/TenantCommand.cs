@@ -11,10 +11,12 @@ namespace MailCluster.Admin.Tenants;
 
 internal static class TenantCommand
 {
-    private static readonly Argument<string> Name = new("name") { Description = "The tenant's name" };
+    private const string NameArgument = "name";
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "tenant", "Manages tenants, the customers who own domains", Add, List, Show, Set, Suspend, Resume, Remove);
+
+    private static Argument<string> Name() => new(NameArgument) { Description = "The tenant's name" };
 
     private static Option<string?> TotalStorage() => new("--total-storage")
     {
@@ -58,12 +60,12 @@ internal static class TenantCommand
         var command = new Command(
             "add", "Adds a tenant; add its domains with 'domain add DOMAIN --tenant NAME'")
         {
-            Name, storage, users, dmarc, index,
+            Name(), storage, users, dmarc, index,
         };
         command.SetExamples("tenant add 'Example Ltd' --total-storage 50G --max-users 20");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var name = arguments.GetRequiredValue(Name);
+            var name = arguments.GetRequiredValue<string>(NameArgument);
             await client.SendAsync(
                 HttpMethod.Post, "tenants",
                 new NewTenant(
@@ -96,11 +98,11 @@ internal static class TenantCommand
     private static Command Show(Terminal terminal, AdminTarget target)
     {
         var json = JsonOption.ForObject(terminal);
-        var command = new Command("show", "Shows a tenant with its limits, usage and domains") { Name, json };
+        var command = new Command("show", "Shows a tenant with its limits, usage and domains") { Name(), json };
         command.SetExamples("tenant show 'Example Ltd'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var name = arguments.GetRequiredValue(Name);
+            var name = arguments.GetRequiredValue<string>(NameArgument);
             var tenant = await client.GetAsync(Path(name), TenantJson.Default.TenantView, cancellationToken);
             if (arguments.GetValue(json))
             {
@@ -129,7 +131,7 @@ internal static class TenantCommand
         var (storage, users, dmarc, index) = (TotalStorage(), MaxUsers(), Dmarc(), SearchIndex());
         var command = new Command("set", "Changes the given settings of a tenant and leaves the others unchanged")
         {
-            Name, storage, users, dmarc, index,
+            Name(), storage, users, dmarc, index,
         };
         command.Validators.Add(result =>
         {
@@ -143,7 +145,7 @@ internal static class TenantCommand
         command.SetExamples("tenant set 'Example Ltd' --max-users 30", "tenant set 'Example Ltd' --dmarc refuse");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var name = arguments.GetRequiredValue(Name);
+            var name = arguments.GetRequiredValue<string>(NameArgument);
             await client.SendAsync(
                 HttpMethod.Patch, Path(name),
                 new TenantChange(
@@ -165,11 +167,11 @@ internal static class TenantCommand
     private static Command SetSuspended(
         Terminal terminal, AdminTarget target, string verb, bool isSuspended, string description, string done)
     {
-        var command = new Command(verb, description) { Name };
+        var command = new Command(verb, description) { Name() };
         command.SetExamples($"tenant {verb} 'Example Ltd'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var name = arguments.GetRequiredValue(Name);
+            var name = arguments.GetRequiredValue<string>(NameArgument);
             await client.SendAsync(
                 HttpMethod.Patch, Path(name), new TenantChange(isSuspended), TenantJson.Default.TenantChange,
                 cancellationToken);
@@ -180,11 +182,11 @@ internal static class TenantCommand
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var dryRun = new DryRunOption();
-        var command = new Command("remove", "Removes a tenant that has no domains") { Name, dryRun };
+        var command = new Command("remove", "Removes a tenant that has no domains") { Name(), dryRun };
         command.SetExamples("tenant remove 'Example Ltd'");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var name = arguments.GetRequiredValue(Name);
+            var name = arguments.GetRequiredValue<string>(NameArgument);
             if (arguments.GetValue(dryRun))
             {
                 await DryRunOption.PreviewRemovalAsync(client, Path(name), terminal, cancellationToken);

@@ -93,6 +93,7 @@ internal static class UserCommand
         user.Suspended ? "suspended"
         : user.Contained ? "contained"
         : user.Move is not (null or MoveNames.Finished) ? user.Move
+        : user.Shared ? "shared mailbox"
         : user.FromDirectory ? "active, from the directory"
         : !user.CanLogIn ? "no password"
         : user.ForeignScheme is { } scheme ? $"active, {scheme} until the next login"

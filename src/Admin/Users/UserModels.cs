@@ -27,6 +27,10 @@ public sealed record UserView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Contained { get; init; }
 
+    [Description("The account is a shared mailbox, which its members open with their own passwords")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Shared { get; init; }
+
     [Description("The state of a move from or to another server: moving, held, finished or away")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Move { get; init; }

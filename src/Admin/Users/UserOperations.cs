@@ -7,6 +7,7 @@ using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.References;
+using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
@@ -95,6 +96,11 @@ internal sealed class UserOperations(
         if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
         {
             return Refusal.NotFound("user", address);
+        }
+
+        if ((SharedMailboxOperations.RefuseCredential(account) ?? caller.RequireForCredentials(account)) is { } refused)
+        {
+            return refused;
         }
 
         if (account.DirectoryKey is not null)
@@ -198,6 +204,7 @@ internal sealed class UserOperations(
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
         Contained = row.IsContained,
+        Shared = row.IsShared,
         Move = row.Move == MoveState.None ? null : MoveNames.Of(row.Move),
         MustChangePassword = row.MustChangePassword,
     };

@@ -14,6 +14,9 @@ internal sealed record ScheduledWrite(CollectionResult Result)
 {
     public ContentProblem? Problem { get; init; }
 
+    /// <summary>Why the writer of a shared calendar may not make this change. Nothing was written.</summary>
+    public string? Denial { get; init; }
+
     /// <summary>For unique-scheduling-object-resource, the other item as "calendar/name", unescaped.</summary>
     public string? ConflictingPath { get; init; }
 
@@ -35,8 +38,10 @@ internal sealed class CalendarScheduler(
     private const int MaxAttempts = 8;
 
     /// <param name="old">The stored item with its data, if there is one.</param>
+    /// <param name="agent">The writer who acts for the user in a shared calendar.</param>
     public async ValueTask<ScheduledWrite> PutAsync(
-        SaslIdentity user, Collection calendar, CollectionWrite.Put put, CalendarObject data, CollectionItem? old)
+        SaslIdentity user, Collection calendar, CollectionWrite.Put put, CalendarObject data, CollectionItem? old,
+        SaslIdentity? agent = null)
     {
         if (!data.IsScheduled && old?.ScheduleTag is null)
         {
@@ -84,7 +89,7 @@ internal sealed class CalendarScheduler(
 
             var messages = wasRole == role ? [] : Remove(before, own, sendsReply: true);
             messages.AddRange(Change(role, wasRole == role ? before : null, after, own, put.Condition, deleted));
-            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow());
+            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow()) { Agent = agent };
             await outbox.AddAsync(messages);
             outbox.RecordStatus(after);
             var isModified = !after.Calendar.Root.ToBytes().AsSpan().SequenceEqual(put.Data);
@@ -103,10 +108,11 @@ internal sealed class CalendarScheduler(
 
     /// <param name="sendsReply">False if the request has "Schedule-Reply: F" (RFC 6638 §8.1).</param>
     public ValueTask<ScheduledWrite> DeleteAsync(
-        SaslIdentity user, Collection calendar, CollectionItem old, ItemCondition condition, bool sendsReply) =>
+        SaslIdentity user, Collection calendar, CollectionItem old, ItemCondition condition, bool sendsReply,
+        SaslIdentity? agent = null) =>
         WriteAsync(calendar, old.Name, condition, old, async stored =>
         {
-            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow());
+            var outbox = new Outbox(routes, quotas, users, user, time.GetUtcNow()) { Agent = agent };
             List<CollectionWrite> writes =
                 [new CollectionWrite.Delete(calendar.Id, old.Name, ItemCondition.Unchanged(stored))];
             if (MeetingOf(stored) is { } meeting)

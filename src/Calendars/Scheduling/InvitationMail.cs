@@ -28,7 +28,9 @@ internal static class InvitationMail
         && MailboxAddress.TryParse(address, out _);
 
     /// <summary>Writes the mail in 7 bits, unless <paramref name="isUtf8"/> allows UTF-8 in its header.</summary>
-    public static byte[] Write(ItipMessage message, string from, List<string> to, bool isUtf8, DateTimeOffset now)
+    /// <param name="sender">The address of somebody who acts for the author (RFC 5322 §3.6.2).</param>
+    public static byte[] Write(
+        ItipMessage message, string from, List<string> to, bool isUtf8, DateTimeOffset now, string? sender = null)
     {
         var calendar = new CalendarObject(message.Calendar);
         var item = calendar.Components[0];
@@ -37,6 +39,11 @@ internal static class InvitationMail
         using var mail = new MimeMessage { Subject = subject, Date = now };
         mail.MessageId = MimeUtils.GenerateMessageId(from[(from.LastIndexOf('@') + 1)..]);
         mail.From.Add(new MailboxAddress(OneLine(message.Sender.Parameter("CN") ?? ""), from));
+        if (sender is not null && IsMailable(sender) && (isUtf8 || Ascii.IsValid(sender)))
+        {
+            mail.Sender = new MailboxAddress("", sender);
+        }
+
         mail.To.AddRange(to.Count > MaxListedRecipients
             ? [new GroupAddress("Attendees")]
             : to.Select(InternetAddress (address) => new MailboxAddress("", address)));

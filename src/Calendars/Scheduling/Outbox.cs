@@ -8,6 +8,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Content;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -22,6 +23,9 @@ internal sealed class Outbox(
 
     private readonly Dictionary<string, string> _status = [];
 
+    /// <summary>The writer who acts for the user in a shared calendar.</summary>
+    public SaslIdentity? Agent { get; init; }
+
     public ImmutableArray<CollectionMail> Mail { get; private set; } = [];
 
     /// <param name="more">Traits in addition to those of all scheduling mail.</param>
@@ -29,7 +33,7 @@ internal sealed class Outbox(
     {
         foreach (var unnamed in messages)
         {
-            var message = WithName(unnamed, await users.NameOfAsync(user));
+            var message = WithSender(unnamed, await users.NameOfAsync(user));
             var from = ForSmtp(
                 InvitationMail.IsMailable(message.Sender.Address) ? message.Sender.Address : user.Address);
             var (recipients, size) = (new List<string>(), message.Calendar.Size);
@@ -46,8 +50,9 @@ internal sealed class Outbox(
             {
                 var traits = more | MessageTraits.Scheduling | MessageTraits.AuthorVerified
                     | (group.Key ? MessageTraits.Utf8Header : MessageTraits.None);
-                var mail = InvitationMail.Write(message, from, [.. group], group.Key, now);
-                Mail = Mail.Add(new(from, [.. group], mail, (int)traits));
+                var mail = InvitationMail.Write(
+                    message, from, [.. group], group.Key, now, Agent is null ? null : ForSmtp(Agent.Address));
+                Mail = Mail.Add(new(from, [.. group], mail, (int)traits) { Agent = Agent?.Account ?? default });
             }
         }
     }
@@ -65,10 +70,13 @@ internal sealed class Outbox(
             : line;
     }
 
-    /// <summary>Adds the user's name as CN (RFC 5545 §3.2.2), unless the client has given a name.</summary>
-    private static ItipMessage WithName(ItipMessage message, string? name)
+    /// <summary>
+    /// Adds the user's name as CN (RFC 5545 §3.2.2), unless the client has given a name. SENT-BY (§3.2.18) names the
+    /// agent of this message, and not that of an earlier one.
+    /// </summary>
+    private ItipMessage WithSender(ItipMessage message, string? name)
     {
-        if (name is null)
+        if (name is null && Agent is null && message.Sender.Parameter(Participants.SentBy) is null)
         {
             return message;
         }
@@ -82,9 +90,10 @@ internal sealed class Outbox(
 
         return message with { Calendar = calendar, Sender = Named(message.Sender) };
 
-        ContentLine Named(ContentLine line) => line.Address == message.Sender.Address
-            && (line.Parameter("CN") is null or "" || line.HasParameter("CN", line.Address))
-            ? line.WithParameter("CN", name) : line;
+        ContentLine Named(ContentLine line) => line.Address != message.Sender.Address ? line
+            : (name is not null && (line.Parameter("CN") is null or "" || line.HasParameter("CN", line.Address))
+                ? line.WithParameter("CN", name) : line)
+                .WithParameter(Participants.SentBy, Agent is null ? null : $"mailto:{Agent.Address}");
     }
 
     private static string ForSmtp(string address) =>
@@ -100,7 +109,7 @@ internal sealed class Outbox(
             return UnknownUser;
         }
 
-        var verdict = await routes.AnywhereAsync(address, user.Tenant, CancellationToken.None);
+        var verdict = await routes.AnywhereAsync(address, user.Tenant, ProvedSender.Of(user), CancellationToken.None);
         if (verdict is RecipientVerdict.Unavailable)
         {
             throw new StoreUnavailableException("An attendee's address could not be resolved.");
@@ -108,10 +117,11 @@ internal sealed class Outbox(
 
         if (verdict is not RecipientVerdict.Local local)
         {
-            return UnknownUser;
+            return verdict is RecipientVerdict.Refused ? NotDelivered : UnknownUser;
         }
 
-        return !await routes.MaySendAsync(user) ? NotDelivered
+        return !await routes.MaySendAsync(user) || (Agent is not null && !await routes.MaySendAsync(Agent))
+                ? NotDelivered
             : local.Mailboxes.IsEmpty ? Sent
             : await quotas.CheckAsync(local, size, CancellationToken.None) is not RecipientVerdict.Local ? NotDelivered
             : await routes.TenantOfAsync(address, CancellationToken.None) == user.Tenant ? Delivered

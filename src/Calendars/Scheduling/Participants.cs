@@ -10,6 +10,7 @@ internal static class Participants
     public const string NeedsAction = "NEEDS-ACTION";
     public const string ScheduleStatus = "SCHEDULE-STATUS";
     public const string ForceSend = "SCHEDULE-FORCE-SEND";
+    public const string SentBy = "SENT-BY";
 
     /// <summary>
     /// Our parameter for the DTSTAMP of the last message that was applied from this participant (RFC 5546 §2.1.5).

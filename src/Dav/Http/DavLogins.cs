@@ -7,23 +7,28 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
+using MailCluster.Storage.Stores.SingleSignOn;
 using Microsoft.AspNetCore.Connections.Features;
 
 namespace MailCluster.Dav.Http;
 
 /// <summary>
-/// Authenticates requests by Basic (RFC 7617) or Negotiate (RFC 4559), under the password rules and the limits on
-/// failed logins of the mail protocols (decision 10).
+/// Authenticates requests by Basic (RFC 7617), Negotiate (RFC 4559) or Bearer (RFC 6750), under the password rules and
+/// the limits on failed logins of the mail protocols (decision 10).
 /// </summary>
 internal sealed class DavLogins(
     DavSettings settings, PasswordVerifier verifier, AccountDirectory directory, AccountOptions accounts,
-    SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, FailedLogins failedLogins, TimeProvider time)
+    SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, FailedLogins failedLogins, ProviderUse providers,
+    Func<TokenLogins> tokens, TimeProvider time)
 {
     private const string Basic = "Basic";
     private const string Negotiate = "Negotiate";
+    private const string Bearer = "Bearer";
+    private const string Realm = "realm=\"Calendars and contacts\"";
 
     /// <summary>How long a connection's login saves the password check, which may be an LDAP bind.</summary>
     private static readonly TimeSpan LoginLifetime = TimeSpan.FromMinutes(1);
@@ -51,15 +56,22 @@ internal sealed class DavLogins(
             return (known, null);
         }
 
-        var (user, error) = TokenOf(header, Basic) is { } credentials ? await BasicAsync(http, header, credentials)
+        var bearer = providers.IssuesTokens ? TokenExchange.ReadBearer(header) : null;
+        var (user, error) = bearer is not null ? await BearerAsync(http, header, bearer)
+            : TokenOf(header, Basic) is { } credentials ? await BasicAsync(http, header, credentials)
             : settings.AcceptTicket is not null && TokenOf(header, Negotiate) is { } ticket
                 ? await NegotiateAsync(http, ticket)
             : (null, Unauthorized);
         if (error == Unauthorized)
         {
-            const string Challenge = "Basic realm=\"Calendars and contacts\", charset=\"UTF-8\"";
-            http.Response.Headers.WWWAuthenticate = settings.AcceptTicket is null ? new(Challenge)
-                : new([Negotiate, Challenge]);
+            string?[] challenges =
+            [
+                settings.AcceptTicket is null ? null : Negotiate,
+                $"{Basic} {Realm}, charset=\"UTF-8\"",
+                bearer is not null ? $"{Bearer} {Realm}, error=\"invalid_token\""
+                    : providers.IssuesTokens ? $"{Bearer} {Realm}" : null,
+            ];
+            http.Response.Headers.WWWAuthenticate = challenges.OfType<string>().ToArray();
         }
 
         return (user, error);
@@ -97,6 +109,7 @@ internal sealed class DavLogins(
         && !now.SwitchedOff.HasFlag(UserSwitches.Dav) && !now.IsClosed
         && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
             == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
+        && (last.User.ProviderSubject ?? now.ProviderSubject) == now.ProviderSubject
         && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
             ? last.User : null;
 
@@ -129,6 +142,24 @@ internal sealed class DavLogins(
         }
 
         return await ConcludeAsync(http, Basic, name, verdict, answer);
+    }
+
+    private async ValueTask<(SaslIdentity?, DavError?)> BearerAsync(HttpContext http, string header, string token)
+    {
+        var verdict = await JudgeAsync(http, null);
+        if (verdict.IsRefused)
+        {
+            return (null, TooMany);
+        }
+
+        var answer = await tokens().CheckAsync(new(null, token), http.Request.Host.Host);
+        var user = answer.FindUser();
+        if (user is not null && await directory.FindLoginAsync(user.Address, CancellationToken.None) is { } account)
+        {
+            ItemsOf(http)?[typeof(Login)] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
+        }
+
+        return await ConcludeAsync(http, Bearer, user?.Address, verdict, answer);
     }
 
     /// <summary>Kerberos needs a single token, so no security context outlives its request.</summary>
@@ -198,8 +229,13 @@ internal sealed class DavLogins(
         }
 
         settings.CountLogin(scheme, "refused");
-        limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
-        Trace(http, name, name is null ? "the Kerberos ticket was refused"
+        if (answer is not SaslAnswer.Account { IsExpired: true })
+        {
+            limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
+        }
+
+        Trace(http, name, answer is SaslAnswer.Account { Refusal: { } why } ? why
+            : name is null ? "the Kerberos ticket was refused"
             : switchedOff is not null ? ProtocolSwitch.IsOff
             : await verifier.ExplainAsync(name, CancellationToken.None));
         return (null, Unauthorized);

@@ -33,6 +33,8 @@ internal static class WriteErrors
         CollectionOutcome.TooMany => Full(
             $"A user may have {CollectionLimits.CollectionsMax} collections, each with {CollectionLimits.ItemsMax} "
             + "items."),
+        CollectionOutcome.OverQuota when ReservedNames.Contains(target.Collection) =>
+            Full("The owner's mailbox is full. The owner must delete some mail, events or contacts."),
         CollectionOutcome.OverQuota => Full("The mailbox is full. Delete some mail, events or contacts."),
         _ => DavError.Unavailable,
     };
@@ -40,6 +42,7 @@ internal static class WriteErrors
     /// <summary>RFC 6638 §3.2.4.</summary>
     public static DavError? Of(ScheduledWrite write, DavPath target) => write switch
     {
+        { Denial: { } denial } => DavError.NeedsPrivilege(target.Href, "write-content", denial),
         { Problem: { } problem } when write.ConflictingPath?.Split('/', 2) is [var calendar, var item] =>
             Of(problem, target) with
             {

@@ -54,7 +54,7 @@ internal static class ItemMethods
         // The commit checks that a new item is absent, so the usual way to create one needs no read.
         var old = request.Header("If-None-Match") == "*" ? null
             : await request.FindInAsync(parent!, path.Item, withData: false);
-        if (await Conditions.CheckAsync(request, old) is { } unmet)
+        if ((old?.DenyWrite("write-content") ?? await Conditions.CheckAsync(request, old)) is { } unmet)
         {
             return unmet;
         }
@@ -70,9 +70,7 @@ internal static class ItemMethods
         {
             Condition = Conditions.For(request, old?.Item),
         };
-        var write = content.Calendar is { } calendar
-            ? await request.Services.Scheduler.PutAsync(request.User, parent.Collection, put, calendar, old?.Item)
-            : new ScheduledWrite(await request.Services.Changes.ApplyAsync(request.Mailbox, put));
+        var write = await StoreAsync(request, parent, put, content, old?.Item);
         if (write is not { Problem: null, Result: { IsDone: true, Written: [var written, ..] } })
         {
             return WriteErrors.Of(write, path);
@@ -98,19 +96,32 @@ internal static class ItemMethods
             return DavError.BadRequest("The Schedule-Reply header must be T or F.");
         }
 
-        var (collection, scheduler) = (target.Collection!, request.Services.Scheduler);
-        var condition = Conditions.For(request, target.Item);
-        var error = (target.Item, collection.Kind) switch
-        {
-            ({ } item, CollectionKind.Calendar) => WriteErrors.Of(
-                await scheduler.DeleteAsync(request.User, collection, item, condition, reply != "F"), target.Path),
-            ({ } item, _) => await request.WriteAsync(
-                target.Path, new CollectionWrite.Delete(collection.Id, item.Name, condition)),
-            (null, CollectionKind.Calendar) => WriteErrors.Of(
-                await scheduler.DropAsync(request.User, collection, reply != "F"), target.Path),
-            _ => await request.WriteAsync(target.Path, new CollectionWrite.Drop(collection.Id)),
-        };
+        var error = target.Item is null ? await DropAsync(request, target, reply != "F")
+            : await RemoveAsync(request, target, Conditions.For(request, target.Item), reply != "F");
         return error ?? request.Done(StatusCodes.Status204NoContent);
+    }
+
+    /// <param name="parent">A result of <see cref="FindParentAsync"/>.</param>
+    public static async ValueTask<ScheduledWrite> StoreAsync(
+        DavRequest request, Resource parent, CollectionWrite.Put put, ItemContent content, CollectionItem? old) =>
+        content.Calendar is not { } calendar
+            ? new(await request.Services.Changes.ApplyAsync(parent.Collection!.Mailbox, put))
+        : parent.Share is { } shared ? await request.Services.SharedCalendars.PutAsync(request.User, shared, put)
+        : await request.Services.Scheduler.PutAsync(request.User, parent.Collection!, put, calendar, old);
+
+    /// <summary>Deletes an item.</summary>
+    public static async ValueTask<DavError?> RemoveAsync(
+        DavRequest request, Resource target, ItemCondition condition, bool sendsReply)
+    {
+        var (collection, item, services) = (target.Collection!, target.Item!, request.Services);
+        return target.DenyWrite("unbind") ?? WriteErrors.Of(
+            collection.Kind != CollectionKind.Calendar
+                ? new ScheduledWrite(await services.Changes.ApplyAsync(
+                    collection.Mailbox, new CollectionWrite.Delete(collection.Id, item.Name, condition)))
+            : target.Share is { } shared
+                ? await services.SharedCalendars.DeleteAsync(request.User, shared, item.Name, condition, sendsReply)
+            : await services.Scheduler.DeleteAsync(request.User, collection, item, condition, sendsReply),
+            target.Path);
     }
 
     /// <summary>Finds the calendar or address book in which a client may store an item at this path.</summary>
@@ -118,11 +129,26 @@ internal static class ItemMethods
     {
         var parent = path.Place == PathKind.Item ? await request.FindAsync(path.Parent) : null;
         var error = parent?.Is(ResourceKinds.Calendar | ResourceKinds.Book) == true
-            ? request.Services.Shortage.Reason is null ? null : DavError.Unavailable
+            ? parent.DenyWrite("bind") ?? (request.Services.Shortage.Reason is null ? null : DavError.Unavailable)
             : parent is null && path.Place is PathKind.Item or PathKind.Nowhere ? DavError.NoParent
             : parent is null && path == request.Path && await request.FindAsync(path) is not null ? DavError.NotAllowed
             : DavError.Forbidden("Items can be stored only in a calendar or an address book.");
         return (parent, error);
+    }
+
+    /// <summary>Deletes an own collection. A shared one only leaves the user's home.</summary>
+    private static async ValueTask<DavError?> DropAsync(DavRequest request, Resource target, bool sendsReply)
+    {
+        if (target.Share is { } shared)
+        {
+            await request.Services.Access.LeaveAsync(request.User, shared);
+            return null;
+        }
+
+        return target.DenyWrite("unbind") ?? (target.Kind == ResourceKinds.Calendar
+            ? WriteErrors.Of(
+                await request.Services.Scheduler.DropAsync(request.User, target.Collection!, sendsReply), target.Path)
+            : await request.WriteAsync(target.Path, new CollectionWrite.Drop(target.Collection!.Id)));
     }
 
     /// <summary>Converts a card if the Accept header prefers the other version (RFC 6352 §5.1.1).</summary>

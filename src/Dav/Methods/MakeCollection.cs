@@ -8,6 +8,9 @@ namespace MailCluster.Dav.Methods;
 /// <summary>MKCALENDAR (RFC 4791 §5.3.1) and extended MKCOL (RFC 5689). Plain collections cannot be created.</summary>
 internal static class MakeCollection
 {
+    public static readonly DavError Reserved = DavError.Forbidden(
+        "This name is reserved for the calendars and address books of others. Choose another one.");
+
     public static async ValueTask<DavError?> RunAsync(DavRequest request)
     {
         var (path, isCalendarMethod) = (request.Path, request.Http.Request.Method == "MKCALENDAR");
@@ -65,6 +68,7 @@ internal static class MakeCollection
         return path.Place == PathKind.Item && await request.FindAsync(path.Parent) is null ? DavError.NoParent
             : path.Place != PathKind.Collection || (isCalendarMethod && path.IsContacts)
                 ? Misplaced(path.IsContacts && !isCalendarMethod)
+            : ReservedNames.Contains(path.Collection) ? Reserved
             : null;
     }
 

@@ -42,8 +42,7 @@ internal static class PropertyMethods
         await listing.AddAsync(target);
         if (depth > 0 && target.Is(ResourceKinds.WithItems))
         {
-            await listing.AddItemsAsync(
-                target, await request.Store.ListItemsAsync(target.Collection!, default, request.Aborted));
+            await listing.AddItemsAsync(target, await request.ItemsOf(target).ListAsync());
         }
         else if (depth > 0)
         {
@@ -76,7 +75,11 @@ internal static class PropertyMethods
                 Properties = update.Stored,
             };
         var choice = update.ChosenCalendar is { } chosen ? InvitationCalendar.Choose(all, chosen) : [];
-        if (update.IsAccepted && await request.WriteAsync(target.Path, [Write(), .. choice]) is { } refusal)
+        var refusal = !update.IsAccepted ? null
+            : target.Share is not { } shared ? await request.WriteAsync(target.Path, [Write(), .. choice])
+            : await request.Services.Access.SetPropertiesAsync(request.User.Account, shared, update.Changes) ? null
+            : WriteErrors.Of(new CollectionResult(CollectionOutcome.TooLarge), target.Path);
+        if (refusal is not null)
         {
             return refusal;
         }

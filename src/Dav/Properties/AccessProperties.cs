@@ -3,8 +3,8 @@ using MailCluster.Dav.Xml;
 namespace MailCluster.Dav.Properties;
 
 /// <summary>
-/// The values of the access control properties (RFC 3744 §5). The rules are fixed: users have all rights in their own
-/// homes, and can read the principals of their tenant.
+/// The values of the access control properties (RFC 3744 §5). Users have all rights on their own
+/// collections, and can read the principals of their tenant. A share shows only the rights of the user who asks.
 /// </summary>
 internal static class AccessProperties
 {
@@ -17,10 +17,11 @@ internal static class AccessProperties
         new(Name.Dav("read-current-user-privilege-set"), "Read your own privileges"),
     ];
 
+    private static readonly Privilege WriteContent = new(Name.Dav("write-content"), "Change items");
+
     private static readonly Privilege Write = new(
-        Name.Dav("write"), "Write", new(Name.Dav("write-properties"), "Change properties"),
-        new(Name.Dav("write-content"), "Change items"), new(Name.Dav("bind"), "Add members"),
-        new(Name.Dav("unbind"), "Remove members"));
+        Name.Dav("write"), "Write", new(Name.Dav("write-properties"), "Change properties"), WriteContent,
+        new(Name.Dav("bind"), "Add members"), new(Name.Dav("unbind"), "Remove members"));
 
     /// <summary>RFC 6638 §6.3.</summary>
     private static readonly Privilege Deliver = new(
@@ -38,17 +39,23 @@ internal static class AccessProperties
     public static Element Supported(Resource resource) => AllOf(resource).Describe();
 
     public static IEnumerable<Element> Current(Resource resource) =>
-        (resource.Is(ResourceKinds.Owned) ? [AllOf(resource)] : Reading).SelectMany(static one => one.Flatten());
+        Granted(resource).SelectMany(static one => one.Flatten());
 
     public static Element Acl(DavRequest request, Resource resource) => new(
         Name.Dav("ace"),
         new Element(
             Name.Dav("principal"),
             resource.Is(ResourceKinds.Owned) ? Element.Href(request.PrincipalHref) : new(Name.Dav("authenticated"))),
-        new Element(
-            Name.Dav("grant"),
-            (resource.Is(ResourceKinds.Owned) ? [AllOf(resource)] : Reading).Select(static one => one.Element)),
+        new Element(Name.Dav("grant"), Granted(resource).Select(static one => one.Element)),
         new Element(Name.Dav("protected")));
+
+    /// <summary>
+    /// A reader may set the own color of a share, but write-properties would make Thunderbird offer to edit its items.
+    /// </summary>
+    private static Privilege[] Granted(Resource resource) => resource.IsOwn ? [AllOf(resource)]
+        : !resource.IsWritable ? Reading
+        : resource.Item is null ? [.. Reading, Write]
+        : [.. Reading, WriteContent];
 
     private static Privilege AllOf(Resource resource) => new(
         Name.Dav("all"), "Everything",

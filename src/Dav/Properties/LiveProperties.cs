@@ -36,8 +36,9 @@ internal static class LiveProperties
     public static string[] ComponentsOf(Collection? calendar) =>
         calendar?.Properties.GetValueOrDefault(CollectionProperty.Components)?.Split(',') ?? AllComponents;
 
-    public static bool IsTransparent(Collection calendar) =>
-        calendar.Properties.GetValueOrDefault(DeadProperties.Transparency.Key) == "transparent";
+    /// <summary>A shared calendar never counts in its reader's busy times.</summary>
+    public static bool IsTransparent(Resource calendar) => calendar.Share is not null
+        || calendar.Collection!.Properties.GetValueOrDefault(DeadProperties.Transparency.Key) == "transparent";
 
     /// <summary>RFC 4918 §15, RFC 3253 §3.1.5, RFC 4331, RFC 5397 and RFC 6578 §4.</summary>
     private static LiveProperty[] WebDav() =>
@@ -54,8 +55,8 @@ internal static class LiveProperties
             new Element(Name.Dav("supported-report"), new Element(Name.Dav("report"), new Element(name))))),
         new(Name.Dav("current-user-principal"), All, static (asked, _) => Element.Href(asked.Request.PrincipalHref)),
         new(Name.Dav("sync-token"), WithItems, static (_, it) => it.SyncToken),
-        new(Server("getctag"), WithItems, static (_, it) => it.Collection!.SyncToken),
-        new(QuotaUsed, Homes | WithItems, static (asked, _) => asked.Quota.Used),
+        new(Server("getctag"), Homes | WithItems, static (_, it) => it.CTag),
+        new(QuotaUsed, Homes | WithItems, static (asked, _) => asked.Quota?.Used),
         new(QuotaAvailable, Homes | WithItems,
             static (asked, _) => asked.Quota is (var used, { } limit) ? Math.Max(limit - used, 0) : null),
     ];
@@ -66,8 +67,8 @@ internal static class LiveProperties
         new(Name.Dav("principal-URL"), Principal, static (_, it) => Link(DavPath.PrincipalOf(it.Address!))),
         new(Name.Dav("alternate-URI-set"), Principal, static (_, it) => Element.Href($"mailto:{it.Address}")),
         new(Name.Dav("group-membership"), Principal, static (_, _) => ""),
-        new(Name.Dav("owner"), All, static (asked, it) => it.Is(Owned) ? Element.Href(asked.Request.PrincipalHref)
-            : it.Address is { } address ? Link(DavPath.PrincipalOf(address)) : ""),
+        new(Name.Dav("owner"), All, static (asked, it) => it.IsOwn ? Element.Href(asked.Request.PrincipalHref)
+            : (it.Share?.OwnerAddress ?? it.Address) is { } address ? Link(DavPath.PrincipalOf(address)) : ""),
         new(Name.Dav("group"), All, static (_, _) => ""),
         new(Name.Dav("supported-privilege-set"), All, static (_, it) => AccessProperties.Supported(it)),
         new(Name.Dav("current-user-privilege-set"), All, static (_, it) => AccessProperties.Current(it)),
@@ -102,7 +103,7 @@ internal static class LiveProperties
         new(CalDav("supported-collation-set"), CalendarHome | ResourceKinds.Calendar | Inbox | CalendarItem,
             static (_, _) => Collations(CalDavSpace)),
         new(DeadProperties.Transparency, ResourceKinds.Calendar,
-            static (_, it) => new Element(CalDav(IsTransparent(it.Collection!) ? "transparent" : "opaque"))),
+            static (_, it) => new Element(CalDav(IsTransparent(it) ? "transparent" : "opaque"))),
         new(DefaultCalendar, Inbox, static (asked, it) => Link(it.Path.ToCollection(asked.InvitationCalendarName))),
         new(CalDav("schedule-tag"), CalendarItem,
             static (_, it) => it.Item!.ScheduleTag is { } tag ? Resource.Tag(tag) : null),

@@ -4,7 +4,9 @@ using MailCluster.Calendars;
 using MailCluster.Calendars.Dates;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Reports;
+using MailCluster.Dav.Sources;
 using MailCluster.Dav.Xml;
+using MailCluster.Shared;
 
 namespace MailCluster.Dav.Properties;
 
@@ -14,14 +16,20 @@ internal sealed class PropertyRequest
     /// <summary>Each name is repeated for every resource. Apple's clients ask for about forty.</summary>
     private const int NamesMax = 256;
 
+    private static readonly Name[] OfContent =
+    [
+        Name.Dav("getcontentlength"), Name.CalDav("schedule-tag"), Name.Dav("current-user-privilege-set"),
+        Name.Dav("acl"),
+    ];
+
     private readonly Name[] _names;
     private readonly bool _isAll;
     private readonly bool _isNamesOnly;
     private readonly bool _isMinimal;
     private readonly DataRequest? _data;
-    private (long Used, long? Limit)? _quota;
+    private (MailboxId Mailbox, (long Used, long? Limit) Value)? _quota;
     private List<string>? _addresses;
-    private (long Collection, CalendarZone? Zone)? _zone;
+    private (MailboxId Mailbox, long Collection, CalendarZone? Zone)? _zone;
 
     /// <param name="parent">The element that contains prop, allprop or propname. Without any, all are returned.</param>
     public PropertyRequest(DavRequest request, Element? parent)
@@ -47,16 +55,18 @@ internal sealed class PropertyRequest
 
     public DavError? Error { get; }
 
-    public bool NeedsData => _data is not null;
-
     /// <summary>The request's zone for floating times. If null, each calendar's own zone applies.</summary>
     public CalendarZone? Zone { get; init; }
 
     /// <summary>It is loaded before a quota property is read.</summary>
-    public (long Used, long? Limit) Quota => _quota!.Value;
+    public (long Used, long? Limit)? Quota => _quota?.Value;
 
     /// <summary>It is loaded before schedule-default-calendar-URL is read.</summary>
     public string InvitationCalendarName { get; private set; } = Collection.DefaultName;
+
+    /// <summary>Returns whether the items of a source must be read with their data.</summary>
+    public bool NeedsData(IItemSource source) =>
+        _data is not null || source.HidesItems || (source.EditsItems && (_isAll || _names.Intersect(OfContent).Any()));
 
     /// <summary>Only the caller's own aliases are shown.</summary>
     public IReadOnlyList<string> AddressesOf(Resource principal) =>
@@ -65,10 +75,10 @@ internal sealed class PropertyRequest
     /// <summary>RFC 4791 §7.3.</summary>
     public CalendarZone? ZoneOf(Collection calendar)
     {
-        if (Zone is null && _zone?.Collection != calendar.Id)
+        if (Zone is null && (_zone?.Mailbox, _zone?.Collection) != (calendar.Mailbox, calendar.Id))
         {
             var text = calendar.Properties.GetValueOrDefault(CollectionProperty.TimeZone);
-            _zone = (calendar.Id, text is null ? null : CalendarZone.FromCalendar(text));
+            _zone = (calendar.Mailbox, calendar.Id, text is null ? null : CalendarZone.FromCalendar(text));
         }
 
         return Zone ?? _zone!.Value.Zone;
@@ -132,7 +142,7 @@ internal sealed class PropertyRequest
 
         if (name == LiveProperties.QuotaUsed || name == LiveProperties.QuotaAvailable)
         {
-            _quota ??= await Request.Services.Quotas.ShowAsync(Request.Mailbox, Request.Aborted);
+            await LoadQuotaAsync(resource);
         }
         else if (name == LiveProperties.Addresses)
         {
@@ -154,6 +164,15 @@ internal sealed class PropertyRequest
     }
 
     private static bool IsData(Name name) => name == DataRequest.CalendarData || name == DataRequest.AddressData;
+
+    /// <summary>A share has its owner's quota. Busy times and the tenant's address book have none.</summary>
+    private async ValueTask LoadQuotaAsync(Resource resource)
+    {
+        var mailbox = resource.Share?.Collection.Mailbox ?? Request.Mailbox;
+        _quota = !resource.IsOwn && resource.Share is not { ShowsDetails: true } ? null
+            : _quota?.Mailbox == mailbox ? _quota
+            : (mailbox, await Request.Services.Quotas.ShowAsync(mailbox, Request.Aborted));
+    }
 
     /// <summary>DAV:allprop leaves out the properties of CalDAV and CardDAV (RFC 4791 §5.2, RFC 6352 §6.2).</summary>
     private IEnumerable<Name> AllNames(Resource resource) => LiveProperties.Table

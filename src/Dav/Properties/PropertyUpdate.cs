@@ -117,6 +117,12 @@ internal sealed class PropertyUpdate
 
     private Verdict Judge(Name name, Element? value)
     {
+        if (_target is { Source: not null } and not { Share: not null, Item: null })
+        {
+            // In what belongs to others, the user has own properties only on a shared collection itself.
+            return new(StatusCodes.Status403Forbidden);
+        }
+
         if (name == LiveProperties.DefaultCalendar && _calendars is not null)
         {
             return Choose(_calendars, value);
@@ -139,8 +145,12 @@ internal sealed class PropertyUpdate
 
         if (name == DeadProperties.Transparency && _target.Kind == ResourceKinds.Calendar)
         {
-            return value is null || value.Children.ToList() is [{ Name.Local: "opaque" or "transparent" }]
-                ? Accepted : Invalid;
+            return value?.Children.ToList() switch
+            {
+                null or [{ Name.Local: "transparent" }] => Accepted,
+                [{ Name.Local: "opaque" }] => _target.Share is null ? Accepted : Protected,
+                _ => Invalid,
+            };
         }
 
         if (name.Key == CollectionProperty.TimeZone && value is not null

@@ -32,8 +32,9 @@ internal sealed class Listing(PropertyRequest properties) : IDisposable
         Resource parent, IEnumerable<CollectionItem> items, Predicate<CollectionItem>? matches = null,
         Func<CollectionItem, string>? hrefOf = null)
     {
-        await foreach (var item in matches is null && !properties.NeedsData ? items.ToAsyncEnumerable()
-            : _request.Store.ReadAsync(parent.Collection!, items, _request.Aborted))
+        var source = _request.ItemsOf(parent);
+        await foreach (var item in matches is null && !properties.NeedsData(source) ? items.ToAsyncEnumerable()
+            : source.ReadAsync(items))
         {
             var start = _clock.Start();
             if (matches is not null && !MayMatch(item, matches))

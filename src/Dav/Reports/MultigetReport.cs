@@ -38,7 +38,7 @@ internal static class MultigetReport
                 if (parents.TryGetValue(group.Key, out var parent))
                 {
                     await listing.AddItemsAsync(
-                        parent, await request.Store.FindItemsAsync(parent.Collection!, hrefs.Keys, request.Aborted),
+                        parent, await request.ItemsOf(parent).FindAsync(hrefs.Keys),
                         hrefOf: item => hrefs.Remove(item.Name, out var href) ? href : item.Name);
                 }
 

@@ -39,7 +39,8 @@ internal static class PrincipalReports
         return await ListAsync(
             request, body,
             isAbovePrincipal && findsPrincipal ? await OwnPrincipalAsync(request)
-            : property == Name.Dav("owner") ? await request.ListAsync(target)
+            : property == Name.Dav("owner") && target.Source is null
+                ? (await request.ListAsync(target)).Where(static member => member.Source is null)
             : []);
     }
 

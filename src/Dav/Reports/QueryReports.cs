@@ -45,7 +45,8 @@ internal static class QueryReports
         return ReportTable.LimitOf(body, Name.CardDavSpace, int.MaxValue) is not { } limit
             ? DavError.BadRequest("nresults must be a number.")
             : properties.Error ?? filter.Error ?? await ListAsync(
-                properties, target, default, limit, (_, item) => filter.Matches(AddressCard.Load(item.Data)));
+                properties, target, default, limit, (_, item) => filter.Matches(AddressCard.Load(item.Data)),
+                filter.Words);
     }
 
     /// <summary>RFC 4791 §7.10. In a home, it covers the calendars that are not transparent.</summary>
@@ -59,8 +60,9 @@ internal static class QueryReports
 
         var (busy, clock, zones) = (new FreeBusy(range), new WorkClock(request), new PropertyRequest(request, null));
         foreach (var parent in target.Kind == ResourceKinds.Calendar ? [target] : (await request.ListAsync(target))
-            .Where(static one => one.Kind == ResourceKinds.Calendar && !LiveProperties.IsTransparent(one.Collection!)))
+            .Where(static one => one.Kind == ResourceKinds.Calendar && !LiveProperties.IsTransparent(one)))
         {
+            // Every level of a share includes the busy times, so the stored items are read.
             var items = await request.Store.ListItemsAsync(parent.Collection!, WindowOf(range), request.Aborted);
             await foreach (var item in request.Store.ReadAsync(parent.Collection!, items, request.Aborted))
             {
@@ -100,7 +102,7 @@ internal static class QueryReports
     /// <summary>A missing Depth header counts as infinity, because 0 finds nothing in a collection.</summary>
     private static async ValueTask<DavError?> ListAsync(
         PropertyRequest properties, Resource target, ItemFilter window, int limit,
-        Func<Collection, CollectionItem, bool> matches)
+        Func<Collection, CollectionItem, bool> matches, IReadOnlyList<string>? words = null)
     {
         var request = properties.Request;
         var parents = target.Item is not null ? [target]
@@ -113,8 +115,7 @@ internal static class QueryReports
         {
             await listing.AddItemsAsync(
                 parent,
-                parent.Item is { } only ? [only]
-                    : await request.Store.ListItemsAsync(parent.Collection!, window, request.Aborted),
+                parent.Item is { } only ? [only] : await request.ItemsOf(parent).ListAsync(window, words),
                 item => matches(parent.Collection!, item));
         }
 

@@ -31,16 +31,25 @@ internal static class SyncReport
         var token = body.Child(Token)?.Text.Trim() ?? "";
         var isOurs = token.Length > Resource.TokenPrefix.Length
             && token.StartsWith(Resource.TokenPrefix, StringComparison.Ordinal);
-        if ((token.Length > 0 && !isOurs) || await request.Store.ListChangesAsync(
-            target.Collection!, isOurs ? token[Resource.TokenPrefix.Length..] : null, limit, request.Aborted)
-            is not { } changes)
+        var source = request.ItemsOf(target);
+        if ((token.Length > 0 && !isOurs)
+            || await source.ListChangesAsync(isOurs ? token[Resource.TokenPrefix.Length..] : null, limit)
+                is not { } changes)
         {
             return InvalidToken;
         }
 
         using var listing = new Listing(properties) { IsTruncated = changes.IsTruncated };
-        await listing.AddItemsAsync(target, changes.Changed);
-        foreach (var name in changes.Removed)
+
+        // A changed item that is not listed has become invisible, so the client must remove it.
+        HashSet<string> unlisted =
+            source.HidesItems && isOurs ? [.. changes.Changed.Select(static one => one.Name)] : [];
+        await listing.AddItemsAsync(target, changes.Changed, hrefOf: item =>
+        {
+            unlisted.Remove(item.Name);
+            return target.Path.ToItem(item.Name).Href;
+        });
+        foreach (var name in changes.Removed.Concat(unlisted))
         {
             await listing.AddAsync(XmlResponse.Response(target.Path.ToItem(name).Href, StatusCodes.Status404NotFound));
         }

@@ -13,6 +13,8 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>Runs a node until SIGTERM or Ctrl-C. SIGHUP reloads its configuration file.</summary>
 internal static class ServeCommand
 {
+    private const int StartAttemptsMax = 5;
+
     private sealed record ServeRequest(string? Config, string? Data, int Users, bool Demo, string? ReadyFile)
     {
         public int PortOffset { get; init; }
@@ -83,29 +85,8 @@ internal static class ServeCommand
         using var hangup = request.Config is null ? null : new HangupSignal();
         try
         {
-            await using var health = new StartupHealth(options, TimeProvider.System);
-            await using var node =
-                await Composition.OpenAsync(options, Console.OpenStandardOutput(), TimeProvider.System);
-            ReportInactiveSettings(node, loaded);
-            node.Services.GetRequiredService<SaslOffer>().LogOffer();
-            if (request.Users > 0)
-            {
-                await UserSeeding.RunAsync(node, request.Users, terminal, cancellationToken);
-            }
-
-            var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
-            var reload = node.Services.GetRequiredService<ConfigurationReload>();
-            reload.Source = request.Config is null ? null
-                : new(Path.GetFullPath(request.Config), request.Data, loaded.Values, read => Adjust(read, request));
-            await node.StartAsync(health, cancellationToken);
-            hangup?.Start(reload);
-            foreach (var (binding, endpoints) in node.Report().Listeners)
-            {
-                ServeLog.Listening(
-                    node.Loggers.CreateLogger("MailCluster.Node"), binding, string.Join(", ", endpoints));
-            }
-
-            tenant?.Show(node, terminal);
+            await using var node = await StartAsync(terminal, request, loaded, options, cancellationToken);
+            hangup?.Start(node.Services.GetRequiredService<ConfigurationReload>());
             if (request.ReadyFile is not null)
             {
                 node.WriteReadyFile(request.ReadyFile);
@@ -125,7 +106,8 @@ internal static class ServeCommand
             // Kestrel's text names the address: "Failed to bind to address http://127.0.0.1:2525: address already in
             // use."
             var message = exception.Message.Replace("http://", "", StringComparison.Ordinal);
-            throw new CommandException(ExitCode.System, $"The node cannot start: {message}{PortHint.Of(options, message)}");
+            throw new CommandException(
+                ExitCode.System, $"The node cannot start: {message}{PortHint.Of(options, message)}");
         }
         finally
         {
@@ -134,6 +116,67 @@ internal static class ServeCommand
                 File.Delete(request.ReadyFile);
             }
         }
+    }
+
+    private static async Task<Node> StartAsync(
+        Terminal terminal, ServeRequest request, LoadedConfiguration loaded, MailClusterOptions options,
+        CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            (Node? node, ClusterMember? member, var isStarted) = (null, null, false);
+            try
+            {
+                await using var health = new StartupHealth(options, TimeProvider.System);
+                node = await Composition.OpenAsync(
+                    options, Console.OpenStandardOutput(), TimeProvider.System, joining => member = joining);
+                await PrepareAndStartAsync(node, health, terminal, request, loaded, cancellationToken);
+                isStarted = true;
+                return node;
+            }
+            catch (Exception failure) when (attempt < StartAttemptsMax && IsInterruption(failure, member))
+            {
+                await terminal.Error.WriteLineAsync($"The start was interrupted, and begins again: {failure.Message}");
+            }
+            finally
+            {
+                await (isStarted || node is null ? ValueTask.CompletedTask : node.DisposeAsync());
+            }
+        }
+    }
+
+    /// <summary>
+    /// A cluster node that has reached the database can lose it again while it starts. For example, the other nodes
+    /// close its connections if a busy machine has let its lease expire. Akka's own start has a rare race too, which
+    /// only its message identifies.
+    /// </summary>
+    private static bool IsInterruption(Exception failure, ClusterMember? member) => member is not null
+        && (failure is StoreUnavailableException or StoreOpenException { InnerException: StoreUnavailableException }
+            || (failure is StoreOpenException && member.HasLeaseLapsed)
+            || (failure is IOException
+                && failure.Message.Contains("DeadLetter sender may not be null", StringComparison.Ordinal)));
+
+    private static async Task PrepareAndStartAsync(
+        Node node, StartupHealth health, Terminal terminal, ServeRequest request, LoadedConfiguration loaded,
+        CancellationToken cancellationToken)
+    {
+        ReportInactiveSettings(node, loaded);
+        node.Services.GetRequiredService<SaslOffer>().LogOffer();
+        if (request.Users > 0)
+        {
+            await UserSeeding.RunAsync(node, request.Users, terminal, cancellationToken);
+        }
+
+        var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
+        node.Services.GetRequiredService<ConfigurationReload>().Source = request.Config is null ? null
+            : new(Path.GetFullPath(request.Config), request.Data, loaded.Values, read => Adjust(read, request));
+        await node.StartAsync(health, cancellationToken);
+        foreach (var (binding, endpoints) in node.Report().Listeners)
+        {
+            ServeLog.Listening(node.Loggers.CreateLogger("MailCluster.Node"), binding, string.Join(", ", endpoints));
+        }
+
+        tenant?.Show(node, terminal);
     }
 
     private static void ReportInactiveSettings(Node node, LoadedConfiguration loaded)

@@ -60,14 +60,10 @@ internal abstract record MailBinding(BindingEdge Edge)
 /// <param name="MaxAcknowledgementDelay">
 /// How long the 250 for a durably stored message may wait for delivery (OXSMTP-EV-18).
 /// </param>
-internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session, TimeSpan MaxAcknowledgementDelay)
-    : MailBinding(Edge)
+internal sealed record SmtpBinding(
+    BindingEdge Edge, SessionRules<SmtpSessionOptions> Rules, TimeSpan MaxAcknowledgementDelay) : MailBinding(Edge)
 {
-    /// <summary>
-    /// Replaces <see cref="Session"/> while some of the listener's users have no SCRAM credentials. Null if the
-    /// listener offers no SCRAM, or has no password mechanism to fall back on.
-    /// </summary>
-    public SmtpSessionOptions? WithoutScram { get; init; }
+    public SmtpSessionOptions Session => Rules.Usual;
 
     /// <summary>The inspectors that check each message before it is accepted, in order.</summary>
     public ImmutableArray<IMessageInspector> Inspectors { get; init; } = [];
@@ -95,8 +91,7 @@ internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session,
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)
     {
         var connection = turns.Connection;
-        var rules = WithoutScram is { } without && services.WithoutKeys.IsAnyIn(Session.AllowedUsers)
-            ? without : Session;
+        var rules = Rules.Current(services, Session.AllowedUsers);
         var tls = connection.Tls is { } facts
             ? new SmtpTls(facts.Protocol, facts.CipherSuite, connection.BindingFor(Session.AuthMechanisms)) : null;
         var client = new SmtpConnection(EdgeText.Of(connection.Remote.Address), tls);
@@ -108,20 +103,19 @@ internal sealed record SmtpBinding(BindingEdge Edge, SmtpSessionOptions Session,
 /// <param name="MaxConnectionsPerUser">The limit across all listeners and nodes; null means no limit.</param>
 internal sealed record ImapBinding(
     BindingEdge Edge,
-    ImapSessionOptions Session,
+    SessionRules<ImapSessionOptions> Rules,
     TimeSpan PreAuthenticatedTimeout,
     TimeSpan AuthenticatedTimeout,
     int? MaxConnectionsPerUser) : MailBinding(Edge)
 {
-    /// <summary>See <see cref="SmtpBinding.WithoutScram"/>.</summary>
-    public ImapSessionOptions? WithoutScram { get; init; }
+    public ImapSessionOptions Session => Rules.Usual;
 
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)
     {
         var connection = turns.Connection;
-        var rules = WithoutScram is { } without && services.WithoutKeys.IsAnyIn(null) ? without : Session;
         var session = new ImapSession(
-            rules, isTlsActive: connection.Tls is not null, connection.BindingFor(Session.Mechanisms));
+            Rules.Current(services), isTlsActive: connection.Tls is not null, connection.BindingFor(
+                Session.Mechanisms));
         return new ImapDriver(turns, session, this, services);
     }
 }
@@ -129,20 +123,19 @@ internal sealed record ImapBinding(
 /// <param name="MaxConnectionsPerUser">The limit across all listeners and nodes; null means no limit.</param>
 internal sealed record Pop3Binding(
     BindingEdge Edge,
-    Pop3SessionOptions Session,
+    SessionRules<Pop3SessionOptions> Rules,
     TimeSpan PreAuthenticatedTimeout,
     TimeSpan AuthenticatedTimeout,
     int? MaxConnectionsPerUser) : MailBinding(Edge)
 {
-    /// <summary>See <see cref="SmtpBinding.WithoutScram"/>.</summary>
-    public Pop3SessionOptions? WithoutScram { get; init; }
+    public Pop3SessionOptions Session => Rules.Usual;
 
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)
     {
         var connection = turns.Connection;
-        var rules = WithoutScram is { } without && services.WithoutKeys.IsAnyIn(null) ? without : Session;
         var session = new Pop3Session(
-            rules, isTlsActive: connection.Tls is not null, connection.BindingFor(Session.Mechanisms));
+            Rules.Current(services), isTlsActive: connection.Tls is not null, connection.BindingFor(
+                Session.Mechanisms));
         return new Pop3Driver(turns, session, this, services);
     }
 }

@@ -275,8 +275,10 @@ internal sealed class ClientConnection : ITimed
             return stream;
         }
         catch (Exception e) when (e is IOException or AuthenticationException or OperationCanceledException
-            or InvalidOperationException or ObjectDisposedException)
+            or InvalidOperationException or ObjectDisposedException
+            or NotSupportedException or IndexOutOfRangeException or ArgumentOutOfRangeException)
         {
+            // SslStream throws the last three if the first record is not a ClientHello, or is a truncated one.
             await stream.DisposeAsync().ConfigureAwait(false);
             return null;
         }

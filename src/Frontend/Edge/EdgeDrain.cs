@@ -81,7 +81,7 @@ internal sealed class EdgeDrain(
 
     public void Dispose()
     {
-        _stopWaiting.Dispose();
+        // _stopWaiting has no timer to release, and a signal handler may still be about to cancel it.
         foreach (var signal in _signals)
         {
             signal.Dispose();

@@ -82,21 +82,24 @@ internal static class EdgeEndpoints
     public static SmtpBinding Smtp(
         SmtpBindingOptions options, string nodeName, SaslOffer sasl, bool canTls, bool canSend = false)
     {
-        var session = SmtpSession(options, nodeName, sasl, canTls) with
-        {
-            OffersReports = canSend,
-            OffersRequireTls = canSend && canTls && options.Tls != BindingTls.None,
-        };
-        var others = SaslMechanisms.WithoutScram(session.AuthMechanisms);
-        var takesPasswords = others.Any(SaslMechanisms.SendsPassword)
+        var mechanisms = sasl.Of("smtp", options.AuthMechanisms);
+        var takesPasswords = HasPasswordMechanism(mechanisms)
             && (!options.RequireTlsForPlaintextAuth || (canTls && options.Tls != BindingTls.None));
-        return new(SmtpEdge(options), session, options.MaxAcknowledgementDelay)
+        return new(SmtpEdge(options), new(mechanisms, takesPasswords, Session), options.MaxAcknowledgementDelay)
         {
             RelayFrom = options.RelayFrom,
-            WithoutScram = takesPasswords && others.Length < session.AuthMechanisms.Length
-                ? session with { AuthMechanisms = others, CreateSaslExchange = sasl.Exchanges("smtp", others) } : null,
         };
+
+        SmtpSessionOptions Session(ImmutableArray<string> names) =>
+            SmtpSession(options, nodeName, sasl, names, canTls) with
+            {
+                OffersReports = canSend,
+                OffersRequireTls = canSend && canTls && options.Tls != BindingTls.None,
+            };
     }
+
+    public static bool HasPasswordMechanism(ImmutableArray<string> mechanisms) =>
+        mechanisms.Any(static name => name is SaslMechanisms.Plain or SaslMechanisms.Login);
 
     private static BindingEdge SmtpEdge(SmtpBindingOptions options) =>
         new(
@@ -121,10 +124,8 @@ internal static class EdgeEndpoints
         };
 
     private static SmtpSessionOptions SmtpSession(
-        SmtpBindingOptions options, string nodeName, SaslOffer sasl, bool canTls)
-    {
-        var mechanisms = sasl.Of("smtp", options.AuthMechanisms);
-        return new()
+        SmtpBindingOptions options, string nodeName, SaslOffer sasl, ImmutableArray<string> mechanisms, bool canTls) =>
+        new()
         {
             HostName = nodeName,
             Role = options.Role,
@@ -148,14 +149,14 @@ internal static class EdgeEndpoints
             TarpitInterval = options.TarpitInterval,
             AuthTarpitInterval = options.AuthTarpitInterval,
         };
-    }
 
     /// <param name="slots">The connection slots that all listeners of the protocol share (MaxConnections).</param>
     public static Pop3Binding Pop3(
         AccessBindingOptions options, MailClusterOptions all, SaslOffer sasl, bool canTls, ConnectionSlots slots)
     {
         var mechanisms = sasl.Of("pop3", all.Pop3.MechanismsOf(options));
-        var others = SaslMechanisms.WithoutScram(mechanisms);
+
+        // USER and PASS work even if no SASL mechanism is left.
         var takesPasswords = all.Pop3.LoginType == LoginType.PlainTextLogin
             || (canTls && options.Tls != BindingTls.None);
         return new(new BindingEdge(
@@ -165,14 +166,10 @@ internal static class EdgeEndpoints
             Scope = Pop3Scope,
             Sources = new SourceRules { PerSource = LimitOf(all.Pop3.MaxConnectionFromSingleIP) },
         },
-        Session(mechanisms),
+        new(mechanisms, takesPasswords, Session),
         all.Pop3.PreAuthenticatedConnectionTimeout,
         all.Pop3.AuthenticatedConnectionTimeout,
-        LimitOf(all.Pop3.MaxConnectionsPerUser))
-        {
-            // USER and PASS work even if no SASL mechanism is left.
-            WithoutScram = takesPasswords && others.Length < mechanisms.Length ? Session(others) : null,
-        };
+        LimitOf(all.Pop3.MaxConnectionsPerUser));
 
         Pop3SessionOptions Session(ImmutableArray<string> names) => new()
         {
@@ -196,7 +193,6 @@ internal static class EdgeEndpoints
         AccessBindingOptions options, ImapOptions all, SaslOffer sasl, bool canTls, ConnectionSlots slots)
     {
         var mechanisms = sasl.Of("imap", all.AuthMechanisms);
-        var others = SaslMechanisms.WithoutScram(mechanisms);
         var takesPasswords = all.LoginType == LoginType.PlainTextLogin || (canTls && options.Tls != BindingTls.None);
         return new(new BindingEdge(
             options.Name, "imap", options.Endpoints, options.Tls, options.ProxyProtocolFrom,
@@ -205,13 +201,10 @@ internal static class EdgeEndpoints
             Scope = ImapScope,
             Sources = new SourceRules { PerSource = LimitOf(all.MaxConnectionFromSingleIP) },
         },
-        Session(mechanisms),
+        new(mechanisms, takesPasswords, Session),
         all.PreAuthenticatedConnectionTimeout,
         all.AuthenticatedConnectionTimeout,
-        LimitOf(all.MaxConnectionsPerUser))
-        {
-            WithoutScram = takesPasswords && others.Length < mechanisms.Length ? Session(others) : null,
-        };
+        LimitOf(all.MaxConnectionsPerUser));
 
         ImapSessionOptions Session(ImmutableArray<string> names) => new()
         {

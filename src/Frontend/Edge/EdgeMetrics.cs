@@ -205,6 +205,8 @@ internal sealed class EdgeMetrics
         ConnectionEndReason.Draining => "draining",
         ConnectionEndReason.AccountDisabled => "account_disabled",
         ConnectionEndReason.LoginRevoked => "login_revoked",
+        ConnectionEndReason.AccessWithdrawn => "access_withdrawn",
+        ConnectionEndReason.AccessUnchecked => "access_unchecked",
         ConnectionEndReason.EndedByAdministrator => "ended_by_administrator",
         _ => "server_fault",
     };

@@ -5,12 +5,14 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound;
-using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Sending;
+using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
@@ -19,7 +21,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Messages;
 using MailCluster.Messages.Downgrading;
 using MailCluster.Remote.Dns;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.SingleSignOn;
 
 namespace MailCluster.Frontend.Edge;
 
@@ -33,6 +35,7 @@ internal sealed class EdgeServices(
     Logins logins,
     LoginWatch loginWatch,
     UsersWithoutKeys withoutKeys,
+    ProviderUse providers,
     SourceLimits limits,
     ResourceWatch resources,
     OverloadGate overload,
@@ -53,8 +56,9 @@ internal sealed class EdgeServices(
     ClientNames clientNames,
     NodeStatus status,
     IncomingPolicy policy,
+    FeedbackEdge feedback,
     ISieveScripts sieveScripts,
-    AnnotationStore annotations,
+    AccessDependencies access,
     ClusterNode? cluster = null)
 {
     private readonly ImmutableArray<string> _ownName = [options.Node.Name];
@@ -70,6 +74,8 @@ internal sealed class EdgeServices(
 
     public IncomingPolicy Policy => policy;
 
+    public FeedbackEdge Feedback => feedback;
+
     public bool IsSingleNode => cluster is null;
 
     public FailedLogins FailedLogins => failedLogins;
@@ -78,7 +84,7 @@ internal sealed class EdgeServices(
 
     public ISieveScripts SieveScripts => sieveScripts;
 
-    public AnnotationStore Annotations => annotations;
+    public AccessDependencies Access => access;
 
     public bool AppliesInvitations => options.Dav.Enabled;
 
@@ -90,6 +96,8 @@ internal sealed class EdgeServices(
 
     /// <summary>The users without SCRAM credentials. While there are any, their listeners do not offer SCRAM.</summary>
     public UsersWithoutKeys WithoutKeys => withoutKeys;
+
+    public ProviderUse Providers => providers;
 
     public SourceLimits Limits => limits;
 
@@ -104,17 +112,11 @@ internal sealed class EdgeServices(
     public Maildrops Maildrops => maildrops;
 
     /// <summary>Used by IMAP sessions.</summary>
-    public OpenFolders Folders => folders;
-
-    /// <inheritdoc cref="Folders"/>
     public MessageCache Messages => messages;
-
-    /// <inheritdoc cref="Folders"/>
-    public RecentMarks Recent { get; } = new(time);
 
     public ITenantStore Tenants => store.Tenants;
 
-    /// <inheritdoc cref="Folders"/>
+    /// <inheritdoc cref="Messages"/>
     public MessageSearch Search { get; } = new(store.Bodies, messages, store.TextIndex, indexer, log);
 
     /// <summary>Downgrades messages for POP3 clients that have not sent UTF8.</summary>

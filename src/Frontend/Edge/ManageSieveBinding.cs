@@ -4,28 +4,25 @@ using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Shared.ManageSieve;
-using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Edge;
 
 /// <summary>A ManageSieve listener (RFC 5804).</summary>
 /// <param name="MaxConnectionsPerUser">The limit across all listeners and nodes; null means no limit.</param>
 internal sealed record ManageSieveBinding(
-    BindingEdge Edge, ManageSieveOptions Session, TimeSpan AuthenticatedTimeout, int? MaxConnectionsPerUser)
+    BindingEdge Edge, SessionRules<ManageSieveOptions> Rules, TimeSpan AuthenticatedTimeout, int? MaxConnectionsPerUser)
     : MailBinding(Edge)
 {
     /// <summary>The limit scope of all these listeners. No listener's name can be only whitespace.</summary>
     private const string Scope = "   ";
 
-    /// <summary>See <see cref="SmtpBinding.WithoutScram"/>.</summary>
-    public ManageSieveOptions? WithoutScram { get; init; }
+    public ManageSieveOptions Session => Rules.Usual;
 
     /// <summary>Returns the configured listeners, which share their connection slots.</summary>
     public static IEnumerable<ManageSieveBinding> Of(SieveOptions options, SaslOffer sasl, bool canTls)
     {
         var slots = new ConnectionSlots(options.MaxConnections);
         var mechanisms = sasl.Of(ManageSieveDriver.Protocol, options.AuthMechanisms);
-        var others = SaslMechanisms.WithoutScram(mechanisms);
         foreach (var listener in options.Bindings)
         {
             var edge = new BindingEdge(
@@ -35,14 +32,11 @@ internal sealed record ManageSieveBinding(
                 Scope = Scope,
                 Sources = new SourceRules { PerSource = EdgeEndpoints.LimitOf(options.MaxConnectionFromSingleIP) },
             };
-            var takesPasswords = others.Any(SaslMechanisms.SendsPassword)
+            var takesPasswords = EdgeEndpoints.HasPasswordMechanism(mechanisms)
                 && (options.LoginType == LoginType.PlainTextLogin || (canTls && listener.Tls != BindingTls.None));
             yield return new(
-                edge, Session(listener, mechanisms), options.AuthenticatedConnectionTimeout,
-                EdgeEndpoints.LimitOf(options.MaxConnectionsPerUser))
-            {
-                WithoutScram = takesPasswords && others.Length < mechanisms.Length ? Session(listener, others) : null,
-            };
+                edge, new(mechanisms, takesPasswords, names => Session(listener, names)),
+                options.AuthenticatedConnectionTimeout, EdgeEndpoints.LimitOf(options.MaxConnectionsPerUser));
         }
 
         ManageSieveOptions Session(AccessBindingOptions listener, ImmutableArray<string> names) => new()
@@ -58,9 +52,9 @@ internal sealed record ManageSieveBinding(
     public override IProtocolDriver Open(ISessionTurns turns, EdgeServices services)
     {
         var connection = turns.Connection;
-        var rules = WithoutScram is { } without && services.WithoutKeys.IsAnyIn(null) ? without : Session;
         var session = new ManageSieveSession(
-            rules, isTlsActive: connection.Tls is not null, connection.BindingFor(Session.Mechanisms));
+            Rules.Current(services), isTlsActive: connection.Tls is not null, connection.BindingFor(
+                Session.Mechanisms));
         return new ManageSieveDriver(turns, session, this, services);
     }
 }

@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using MailCluster.Actors.Feedback;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Audit;
+using MailCluster.Remote.OpenId;
+using MailCluster.Remote.Webhooks;
 
 namespace MailCluster.Frontend.Options;
 
@@ -21,6 +25,8 @@ public sealed record MailClusterOptions
 
     public required SmtpOptions Smtp { get; init; }
 
+    internal JunkOptions Junk { get; init; } = new();
+
     public required RemoteMailOptions Outbound { get; init; }
 
     public required Pop3Options Pop3 { get; init; }
@@ -38,6 +44,12 @@ public sealed record MailClusterOptions
     public required TraceOptions Trace { get; init; }
 
     internal AuditLimits Audit { get; init; } = AuditLimits.Default;
+
+    internal ReportOptions Reports { get; init; } = new();
+
+    internal WebhookOptions Webhooks { get; init; } = new();
+
+    internal ProviderOptions SingleSignOn { get; init; } = SingleSignOnSettings.Preset;
 
     internal RestoreOptions Restore { get; init; } = RestoreOptions.None;
 
@@ -116,13 +128,15 @@ public sealed record MailClusterOptions
             node = node with { DataDirectory = dataDirectory };
         }
 
-        return new()
+        return WithRspamd(new()
         {
             Node = node,
             Store = reader.Section("Store", "The database that stores mail and accounts.", StoreOptions.Read),
             Tls = reader.Section("Tls", "The TLS certificates, which all listeners share.", TlsOptions.Read),
             Smtp = reader.Section("Smtp",
                 "Receiving mail over SMTP, from other servers and from users.", SmtpOptions.Read),
+            Junk = reader.Section("Junk",
+                "Junk filters that learn from users. Use the same settings on all nodes.", LearningOptions.Read),
             Outbound = reader.Section("Outbound", "Delivering mail to remote servers.", RemoteMailOptions.Read),
             Pop3 = reader.Section("Pop3", "Mailbox access over POP3.", Pop3Options.Read),
             Imap = reader.Section("Imap", "Mailbox access over IMAP.", ImapOptions.Read),
@@ -138,6 +152,10 @@ public sealed record MailClusterOptions
             Trace = reader.Section("Trace",
                 "The message trace, which records what happened to each message.", TraceOptions.Read),
             Audit = reader.Section("Audit", "The audit log, which records who changed what.", AuditOptions.Read),
+            Reports = reader.Section("Reports",
+                "DMARC reports, TLS reports and complaints. Use the same settings on all nodes.", ReportSettings.Read),
+            Webhooks = reader.Section("Webhooks", "Sending events to other systems.", WebhookSettings.Read),
+            SingleSignOn = reader.Section("SingleSignOn", "Connections to login providers.", SingleSignOnSettings.Read),
             Restore = reader.Section("Restore",
                 "Trial restores, and the backups from which the admin API and the console restore a tenant or mailbox.",
                 RestoreOptions.Read),
@@ -165,8 +183,11 @@ public sealed record MailClusterOptions
                 + "here or in `OTEL_EXPORTER_OTLP_ENDPOINT`. The other standard `OTEL_…` variables also work, and they "
                 + "override these settings.",
                 TelemetryOptions.Read),
-        };
+        });
     }
+
+    private static MailClusterOptions WithRspamd(MailClusterOptions options) =>
+        options with { Smtp = LearningOptions.WithRspamd(options.Smtp, options.Junk) };
 
     private static string BindingKey(string section, int index) =>
         string.Create(CultureInfo.InvariantCulture, $"{section}:Bindings:{index}:Endpoint");

@@ -161,7 +161,8 @@ public sealed record ClusterOptions(
             "The address and port on which this node listens for other nodes."),
         reader.Duration("LeaseDuration", TimeSpan.FromSeconds(2.5), TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(5),
             "How long an unresponsive node keeps its shards before other nodes take them over. The default is the "
-            + "shortest lease that survives ordinary process pauses."),
+            + "shortest lease that survives ordinary process pauses. The node waits up to four fifths of this time "
+            + "for a reply from the database: a whole number of seconds from 2 to 15."),
         reader.Flag("MutualTls", false,
             "Encrypts the links between nodes with TLS and requires a certificate on both sides. All nodes must be "
             + "stopped to change this (see cluster.md)."),

@@ -9,7 +9,10 @@ public sealed record SmtpBindingOptions
 {
     /// <summary>The default SASL mechanisms for SMTP, POP3 and IMAP.</summary>
     public static readonly ImmutableArray<string> PresetMechanisms =
-        [SaslMechanisms.Ntlm, SaslMechanisms.Gssapi, .. SaslMechanisms.OfOurOwn];
+    [
+        SaslMechanisms.Ntlm, SaslMechanisms.Gssapi, .. SaslMechanisms.OfOurOwn, SaslMechanisms.OAuthBearer,
+        SaslMechanisms.XOAuth2,
+    ];
 
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

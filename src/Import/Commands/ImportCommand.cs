@@ -2,6 +2,7 @@ using System.CommandLine;
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Mailboxes;
+using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import.Commands;
@@ -45,15 +46,20 @@ internal static class ImportCommand
         };
         var inboxOnly = new Option<bool>("--inbox-only") { Description = "Imports only the inbox, no other folders" };
         var sieve = SieveOption("those that Dovecot keeps beside the Maildir, unless --inbox-only is given");
-        var command = new Command("maildir", "Imports a Maildir with its folders and Sieve scripts")
+        var isPublic = new Option<bool>("--public")
         {
-            path, uidl, format, inboxOnly, sieve,
+            Description = "Imports the root of a public namespace into the shared mailbox that --mailbox names",
+        };
+        var command = new Command("maildir", "Imports a Maildir with its folders, access rights and Sieve scripts")
+        {
+            path, uidl, format, inboxOnly, sieve, isPublic,
         };
         var common = new ImportOptions(command);
         command.SetExamples(
             "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --uidl-from dovecot",
+            "import maildir /var/mail/public --public --mailbox public@example.test",
             "import maildir /var/mail/ann/Maildir --mailbox ann@example.test --dry-run");
-        command.SetAction((arguments, cancellationToken) =>
+        command.SetAction(async (arguments, cancellationToken) =>
         {
             var fault = "";
             var ids = arguments.GetValue(uidl) is null
@@ -67,10 +73,18 @@ internal static class ImportCommand
                 throw new CommandException(ExitCode.Usage, "--mirror must see all folders. Leave out --inbox-only.");
             }
 
-            return RunAsync(
+            var isRoot = arguments.GetValue(isPublic);
+            if (isRoot)
+            {
+                using var client = common.Target.Connect(arguments);
+                await RequireSharedAsync(client, common.MailboxOf(arguments)!, cancellationToken);
+            }
+
+            await RunAsync(
                 common, arguments, terminal, folder,
-                () => isInboxOnly ? Inbox(new MaildirSource(folder, ids)) : MaildirFolders.Open(folder, ids),
-                () => Scripts(arguments.GetValue(sieve)) ?? (isInboxOnly ? [] : ScriptFiles.BesideMaildir(folder)),
+                () => isInboxOnly ? Inbox(new MaildirSource(folder, ids)) : MaildirFolders.Open(folder, ids, isRoot),
+                () => Scripts(arguments.GetValue(sieve))
+                    ?? (isInboxOnly || isRoot ? [] : ScriptFiles.BesideMaildir(folder)),
                 isInboxOnly, cancellationToken);
         });
         return command;
@@ -166,6 +180,13 @@ internal static class ImportCommand
         screen.Show(report);
         ImportScreen.Refuse(report.SkippedCount);
     }
+
+    /// <summary>Keeps public folders out of a person's mailbox.</summary>
+    /// <exception cref="CommandException">The mailbox is not a shared one.</exception>
+    public static Task RequireSharedAsync(AdminClient client, string mailbox, CancellationToken cancellationToken) =>
+        client.GetAsync(
+            $"shared-mailboxes/{AdminClient.Escape(mailbox)}", SharedMailboxJson.Default.SharedMailboxView,
+            cancellationToken);
 
     /// <exception cref="CommandException">The mailbox does not exist.</exception>
     public static async Task<ImportReport> ReportAsync(

@@ -51,6 +51,13 @@ internal sealed class ImportImapCommand
         Description = "Skips certificate verification, so a man in the middle could read passwords and mail",
     };
 
+    private readonly Option<bool> _public = new("--public")
+    {
+        Description = "Imports the public folders that --user sees into the shared mailbox that --mailbox names",
+    };
+
+    private Dictionary<string, string> _mailboxes = [];
+
     private ImportImapCommand(Terminal terminal, Command command)
     {
         _terminal = terminal;
@@ -61,6 +68,7 @@ internal sealed class ImportImapCommand
         command.Add(_pop3From);
         command.Add(_sieveFrom);
         command.Add(_insecure);
+        command.Add(_public);
         _access = new ImapAccessOptions(terminal, command);
         _common = new ImportOptions(command, isOneMailbox: false);
         command.Validators.Add(result =>
@@ -68,6 +76,12 @@ internal sealed class ImportImapCommand
             if (result.GetValue(_list) is null == result.GetValue(_common.Mailbox) is null)
             {
                 result.AddError("Give either --mailbox or --list.");
+            }
+
+            if (result.GetValue(_public) && (result.GetValue(_user) is null
+                || (result.GetValue(_list) ?? result.GetValue(_sieveFrom) ?? result.GetValue(_pop3From)) is not null))
+            {
+                result.AddError("--public needs --user, and does not go with --list, --sieve-from or --pop3-from.");
             }
         });
     }
@@ -78,6 +92,7 @@ internal sealed class ImportImapCommand
         command.SetExamples(
             "import imap --from mail.old.test --user ann --mailbox ann@example.test",
             "import imap --from mail.old.test --list accounts.csv --dry-run",
+            "import imap --from mail.old.test --user ann --public --mailbox public@example.test",
             "import imap --from outlook.office365.com --list accounts.csv --oauth-file microsoft.json");
         command.SetAction(new ImportImapCommand(terminal, command).RunAsync);
         return command;
@@ -119,6 +134,7 @@ internal sealed class ImportImapCommand
     {
         var isJson = _common.IsJson(arguments);
         var users = ReadList(arguments.GetValue(_list)!);
+        _mailboxes = ImapAccountList.MailboxesOf(users);
         var common = users.Any(static user => user.Password is null) ? PasswordOf(arguments, "other users") : "";
         List<ImportReport> reports = [];
         List<SkippedMessage> failed = [];
@@ -164,7 +180,14 @@ internal sealed class ImportImapCommand
     {
         var report = await ImportCommand.ReportAsync(
             client, user.Mailbox, $"{user.User} at {server}", _common.IsDryRun(arguments), cancellationToken);
+        report.MailboxesByLogin = _mailboxes;
         using var account = _access.Open(arguments, server, user.User, password);
+        account.IsPublic = arguments.GetValue(_public);
+        if (account.IsPublic)
+        {
+            await ImportCommand.RequireSharedAsync(client, report.Mailbox, cancellationToken);
+        }
+
         List<string> leftOut = [];
         var folders = await account.ListAsync(leftOut.Add, cancellationToken);
         report.OtherFolders = [.. leftOut.Distinct()];

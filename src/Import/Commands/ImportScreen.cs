@@ -120,6 +120,9 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
                     + $"{Number(report.SkippedCount)} were skipped."));
         ShowFolders(report);
         ShowChanges(report);
+        report.Shares.ForEach(share => Line(share.Rights.Length > 0
+            ? $"Share: {share.Folder} with {share.Grantee} ({share.Rights})"
+            : $"Share ended: {share.Folder} with {share.Grantee}"));
         report.Warnings.ForEach(warning => Line($"Warning: {warning}"));
         Show(report.Scripts);
         if (report.LeftOut > 0)

@@ -235,6 +235,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         {
             Pop3 = ServerOf(_pop3From, Pop3UniqueIds.Port),
             Sieve = ServerOf(_sieveFrom, ManageSieveSource.Port),
+            MailboxesByLogin = ImapAccountList.MailboxesOf(listed.SelectMany(static same => same)),
         };
 
         ImapServer? ServerOf(Option<string?> option, int port) => arguments.GetValue(option) is not { } text ? null

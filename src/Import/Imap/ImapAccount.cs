@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using MailCluster.Import.Acls;
 using MailCluster.Remote.OAuth;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
@@ -39,6 +40,9 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     /// <summary>Stores a Gmail message once for each of its labels.</summary>
     public bool CopiesLabels { get; init; }
 
+    /// <summary>Lists the public folders (RFC 2342 §5, "shared namespaces") instead of the user's own.</summary>
+    public bool IsPublic { get; set; }
+
     public string User => user;
 
     public TimeProvider Time => time;
@@ -55,7 +59,10 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     public async Task<IReadOnlyList<SourceFolder>> ListAsync(
         Action<string> leftOut, CancellationToken cancellationToken)
     {
-        var listed = await AskAsync(client => ReadListAsync(client, leftOut, cancellationToken), cancellationToken);
+        var listed = await AskAsync(
+            client => IsPublic ? ReadPublicListAsync(client, cancellationToken)
+                : ReadListAsync(client, leftOut, cancellationToken),
+            cancellationToken);
         var gmail = !_isGmail ? null : await GmailLabels.ReadAsync(
             this, listed.Select(static folder => (folder.Path, folder.Attributes)), cancellationToken);
         if (_isGmail && !listed.Exists(static folder => folder.Attributes.HasFlag(FolderAttributes.All)))
@@ -100,14 +107,66 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             },
             cancellationToken);
 
+    /// <inheritdoc cref="IMessageSource.ReadAclAsync"/>
+    public Task<List<AclEntry>?> ReadAclAsync(string path, CancellationToken cancellationToken) =>
+        AskAsync<List<AclEntry>?>(
+            async client =>
+            {
+                if (!client.Capabilities.HasFlag(ImapCapabilities.Acl))
+                {
+                    return null;
+                }
+
+                try
+                {
+                    // A master login is "user*master". In a public folder, the user is a grantee like any other.
+                    var folder = await client.GetFolderAsync(path, cancellationToken);
+                    return
+                    [
+                        .. (await folder.GetAccessControlListAsync(cancellationToken))
+                            .Where(entry => IsPublic || (entry.Name != user && entry.Name != user.Split('*')[0]))
+                            .Select(static entry => AclEntry.OfImap(entry.Name, entry.Rights.ToString())),
+                    ];
+                }
+                catch (Exception fault) when (IsRefusal(fault))
+                {
+                    throw new FolderFault($"The old server refused GETACL, which needs the right a: {fault.Message}");
+                }
+            },
+            cancellationToken);
+
+    /// <summary>The prefix is dropped from the names, unless there are several public namespaces.</summary>
+    private static async Task<List<Listed>> ReadPublicListAsync(ImapClient client, CancellationToken cancellationToken)
+    {
+        List<Listed> folders = [];
+        FolderNamespace[] all = [.. client.PersonalNamespaces, .. client.OtherNamespaces, .. client.SharedNamespaces];
+        foreach (var space in client.SharedNamespaces)
+        {
+            var root = client.SharedNamespaces.Count == 1 ? space : new(space.DirectorySeparator, "");
+            foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
+                .Where(folder => folder != client.Inbox && (folder.Attributes & Unreadable) == 0
+                    && !Array.Exists(all, other => other.Path.Length > space.Path.Length && IsIn(folder, other)))
+                .OrderBy(static folder => folder.FullName, StringComparer.Ordinal))
+            {
+                folders.Add(new(
+                    folder.FullName, NameOf(folder, root), folder.Attributes, IsSubscribed: true,
+                    await CountAsync(folder, cancellationToken)));
+            }
+        }
+
+        return folders.Count > 0 ? folders : throw new SourceFault("The old server shows this user no public folders.");
+    }
+
+    private static bool IsIn(IMailFolder folder, FolderNamespace space) => (folder.FullName + space.DirectorySeparator)
+        .StartsWith(space.Path + space.DirectorySeparator, StringComparison.Ordinal);
+
     /// <summary>
     /// A list of the personal namespace includes the namespaces that lie below its prefix (RFC 2342 §5). A shorter
     /// prefix does not count: Cyrus gives public folders the empty one, beside the personal "INBOX.".
     /// </summary>
     private static FolderNamespace? ForeignNamespaceOf(ImapClient client, IMailFolder folder, FolderNamespace own) =>
         client.SharedNamespaces.Concat(client.OtherNamespaces).FirstOrDefault(other =>
-            other.Path.Length > own.Path.Length && (folder.FullName + other.DirectorySeparator)
-                .StartsWith(other.Path + other.DirectorySeparator, StringComparison.Ordinal));
+            other.Path.Length > own.Path.Length && IsIn(folder, other));
 
     /// <summary>Returns the message count, or 0 if STATUS is refused. The folder may still be readable.</summary>
     private static async Task<int> CountAsync(IMailFolder folder, CancellationToken cancellationToken)

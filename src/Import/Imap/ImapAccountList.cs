@@ -10,6 +10,11 @@ internal sealed record ImapUser(string User, string? Password, string Mailbox);
 /// <summary>A CSV file (RFC 4180) of accounts. Its first line names the columns: user, mailbox, password.</summary>
 internal static class ImapAccountList
 {
+    /// <summary>Returns the mailboxes by the names that ACLs use. A master login is "user*master".</summary>
+    public static Dictionary<string, string> MailboxesOf(IEnumerable<ImapUser> users) => users
+        .GroupBy(static user => user.User.Split('*')[0], static user => user.Mailbox, StringComparer.OrdinalIgnoreCase)
+        .ToDictionary(static same => same.Key, static same => same.First(), StringComparer.OrdinalIgnoreCase);
+
     /// <exception cref="SourceFault">A column is missing, or a row is invalid.</exception>
     public static IReadOnlyList<ImapUser> Read(string text)
     {

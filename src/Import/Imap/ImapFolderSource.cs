@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Admin.Uploads;
+using MailCluster.Import.Acls;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
@@ -47,6 +48,9 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     public bool IsComplete => _isListed && Gmail?.IsComplete != false;
 
     public IReadOnlyList<string> Warnings { get; private set; } = [];
+
+    public Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) =>
+        account.ReadAclAsync(path, cancellationToken);
 
     public bool HasUidsOrKeywords => true;
 

@@ -15,11 +15,15 @@ internal sealed class ImapMoveSource(
     /// <summary>If null, no scripts are imported.</summary>
     public ImapServer? Sieve { get; init; }
 
+    /// <inheritdoc cref="ImportReport.MailboxesByLogin"/>
+    public Dictionary<string, string> MailboxesByLogin { get; init; } = [];
+
     public string NameOf(string address) => $"{loginOf(address).User} at {server}";
 
     public async Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken)
     {
         var (user, password) = loginOf(report.Mailbox);
+        report.MailboxesByLogin = MailboxesByLogin;
         var account = connect(user, password);
         try
         {

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using MailCluster.Remote.Dns;
@@ -88,34 +87,10 @@ public sealed class StsHttpSource(StsOptions options, RouteOptions routes, IDnsL
     {
         var host = await HostAddresses.FindAsync(
             dns, routes, context.DnsEndPoint.Host, isNamedByOperator: false, cancellationToken);
-        var timeForEach = options.Timeout / (host.InOrder.Length + 1);
-        Exception? failure = null;
-        foreach (var address in host.InOrder)
-        {
-            var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
 
-            // A silent address must leave time for the others: without the policy, mail would go out unprotected.
-            using var share = address.Equals(host.InOrder[^1])
-                ? new CancellationTokenSource() : new CancellationTokenSource(timeForEach, time);
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(share.Token, cancellationToken);
-            try
-            {
-                await socket.ConnectAsync(new IPEndPoint(address, context.DnsEndPoint.Port), end.Token);
-                return new NetworkStream(socket, ownsSocket: true);
-            }
-            catch (Exception e) when (e is SocketException || share.IsCancellationRequested)
-            {
-                socket.Dispose();
-                failure = e;
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-        }
-
-        throw new HttpRequestException("Could not connect to any address of the MTA-STS policy host.", failure);
+        // Without the policy, mail would go out unprotected, so every address is tried.
+        return await AddressDialer.ConnectAsync(
+            host.InOrder, context.DnsEndPoint.Port, options.Timeout, time, cancellationToken);
     }
 
     /// <summary>The system's CAs are trusted, and the configured ones in addition.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Remote.Dns;
+using MailCluster.Remote.Feedback;
 using MailCluster.Remote.Policy;
 
 namespace MailCluster.Remote.Routing;
@@ -52,12 +53,16 @@ internal sealed class HostDemands(RouteOptions options, IDnsLookup dns, StsPolic
         if (!options.UsesMtaSts || policies is null || known.All(static host => host.Tls is TlsDemand.Dane)
             || await policies.FindAsync(domain, cancellationToken) is not { Mode: not StsMode.None } policy)
         {
-            return new RouteAnswer.Hosts(known);
+            return HostsOf(domain, known, null);
         }
 
         ImmutableArray<RemoteHost> named = [.. known.Select(host => Apply(policy, host)).OfType<RemoteHost>()];
-        return named.IsEmpty ? RouteReplies.NotInPolicy(domain) : new RouteAnswer.Hosts(named);
+        return named.IsEmpty ? RouteReplies.NotInPolicy(domain) : HostsOf(domain, named, policy);
     }
+
+    private RouteAnswer.Hosts HostsOf(string domain, ImmutableArray<RemoteHost> hosts, StsPolicy? policy) => new(
+        !options.ReportsTls ? hosts
+        : [.. hosts.Select(host => host with { Reported = TlsPolicy.Of(domain, host.Tls, policy) })]);
 
     /// <summary>
     /// Looks up a host's TLSA records. If its name is a CNAME, the target is tried first and then the original name

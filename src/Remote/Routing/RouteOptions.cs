@@ -86,6 +86,9 @@ public sealed record RouteOptions
     /// </summary>
     public bool AllowsPrivateNetworks { get; init; }
 
+    /// <summary>Routes say which policy applies to each MX host, for TLS reports.</summary>
+    internal bool ReportsTls { get; init; }
+
     /// <summary>
     /// Special-purpose networks, such as 127.0.0.0/8, in which MX hosts are allowed anyway. The default is none. This
     /// is meant for tests and closed networks.

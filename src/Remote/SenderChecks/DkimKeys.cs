@@ -18,6 +18,9 @@ internal sealed record DkimKey(
 {
     private readonly Lock _turn = new();
 
+    /// <summary>The key as it counts for a TLS report, if its record allows only that (RFC 8460 §3).</summary>
+    public DkimKey? ForTlsReports { get; init; }
+
     /// <param name="algorithm">The signature's a= tag.</param>
     /// <param name="hash">The SHA-256 hash of the signed data. Ed25519 signs this hash (RFC 8463 §3).</param>
     public bool Verifies(string algorithm, byte[] hash, byte[] signature)
@@ -42,7 +45,7 @@ internal sealed record DkimKey(
 /// This uses .NET's RSA. MimeKit needs BouncyCastle keys, and BouncyCastle spends 50 ms or more validating each
 /// modulus. Since anyone can publish a key, that would allow a denial of service.
 /// </remarks>
-internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
+internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd, bool isTlsReport = false)
 {
     /// <summary>The minimum of RFC 8301 §3.2.</summary>
     private const int BitsMin = 1024;
@@ -84,7 +87,8 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
             return answer.Status switch
             {
                 DnsStatus.Unavailable => new(OriginResult.TempError, "key lookup failed"),
-                DnsStatus.Found => answer.Records.Select(Read).MinBy(x => x.Code != OriginResult.Pass)!,
+                DnsStatus.Found => answer.Records.Select(Read).Select(x => (isTlsReport ? x.ForTlsReports : null) ?? x)
+                    .MinBy(x => x.Code != OriginResult.Pass)!,
                 _ => new(OriginResult.PermError, "no key"),
             };
         }
@@ -98,7 +102,12 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
     {
         if (!Parsed.TryGet(record, out var key))
         {
-            key = Parse(record);
+            key = Parse(record, "email");
+            if (key.Code != OriginResult.Pass && record.Contains("tlsrpt", StringComparison.OrdinalIgnoreCase))
+            {
+                key = key with { ForTlsReports = Parse(record, "tlsrpt") };
+            }
+
             if (record.Length <= CachedCharactersMax)
             {
                 Parsed.Set(record, key);
@@ -108,7 +117,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
         return key;
     }
 
-    private static DkimKey Parse(string record)
+    private static DkimKey Parse(string record, string service)
     {
         if (TagList.Parse(record) is not { } tags || tags.GetValueOrDefault("v", "DKIM1") != "DKIM1")
         {
@@ -119,7 +128,7 @@ internal sealed class DkimKeys(IDnsLookup dns, CancellationToken lookupsEnd)
         var type = tags.GetValueOrDefault("k", "rsa").ToLowerInvariant();
         var octets = TagList.Base64(tags.GetValueOrDefault("p"));
         var key = new DkimKey(OriginResult.Pass, "", null, octets, flags.Contains("s"), flags.Contains("y"));
-        return !Allows(tags, "h", "sha256") || !Allows(tags, "s", "email")
+        return !Allows(tags, "h", "sha256") || !Allows(tags, "s", service)
                 ? key with { Code = OriginResult.PermError, Reason = "key does not allow email or SHA-256" }
             : octets is null
                 ? key with { Code = OriginResult.PermError, Reason = tags.ContainsKey("p") ? "key revoked" : "no key" }

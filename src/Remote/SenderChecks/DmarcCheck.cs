@@ -12,7 +12,11 @@ public readonly record struct AuthenticatedName(OriginMethod Method, OriginResul
 
 /// <param name="AuthorDomain">The From domain, with A-labels.</param>
 /// <param name="Request">The action that the domain's policy requests. Nothing unless the result is Fail.</param>
-public sealed record DmarcVerdict(OriginResult Code, string Reason, string AuthorDomain, DmarcRequest Request);
+public sealed record DmarcVerdict(OriginResult Code, string Reason, string AuthorDomain, DmarcRequest Request)
+{
+    /// <summary>Set for a pass or a failure under a policy that asks for aggregate reports.</summary>
+    internal ReportedPolicy? Reported { get; init; }
+}
 
 /// <summary>
 /// Evaluates DMARC (RFC 9989). Policies and organizational domains are found by a DNS tree walk, without a public
@@ -64,6 +68,8 @@ public sealed class DmarcCheck(IDnsLookup dns)
                 OriginResult.PermError, "policy of " + policy.Domain + " is malformed", author, DmarcRequest.Nothing);
         }
 
+        var reported = policy.Record.Addresses.Length > 0
+            ? new ReportedPolicy(policy.Domain, walk.Organization, policy.Record) : null;
         var isOpen = false;
         foreach (var name in names.Where(x => x.Code is OriginResult.Pass or OriginResult.TempError))
         {
@@ -72,7 +78,7 @@ public sealed class DmarcCheck(IDnsLookup dns)
                 .ConfigureAwait(false);
             if (isAligned == true && name.Code == OriginResult.Pass)
             {
-                return new(OriginResult.Pass, "", author, DmarcRequest.Nothing);
+                return new(OriginResult.Pass, "", author, DmarcRequest.Nothing) { Reported = reported };
             }
 
             isOpen |= isAligned != false;
@@ -89,8 +95,18 @@ public sealed class DmarcCheck(IDnsLookup dns)
         var isOwn = policy.Domain == author;
         var exists = isOwn || policy.Record.Missing is null
             || await ExistsAsync(author, cancellationToken).ConfigureAwait(false);
-        return new(OriginResult.Fail, "policy of " + policy.Domain, author, policy.Record.For(isOwn, exists));
+        return new(OriginResult.Fail, "policy of " + policy.Domain, author, policy.Record.For(isOwn, exists))
+        {
+            Reported = reported,
+        };
     }
+
+    /// <summary>Returns whether two names have the same organizational domain, or null after a DNS error.</summary>
+    internal async ValueTask<bool?> SharesOrganizationAsync(
+        string one, string other, CancellationToken cancellationToken) =>
+        await IsAlignedAsync(
+            one, await WalkAsync(one, cancellationToken).ConfigureAwait(false), other, isStrict: false,
+            cancellationToken).ConfigureAwait(false);
 
     /// <returns>
     /// Null if a DNS error leaves the alignment unknown, which is neither a pass nor a fail (§5.3.6).

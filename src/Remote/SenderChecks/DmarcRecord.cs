@@ -22,6 +22,9 @@ internal sealed record DmarcRecord(
 {
     private const string Version = "DMARC1";
 
+    /// <summary>The value of rua=, in lower case. It is empty if the domain asks for no aggregate reports.</summary>
+    public string Addresses { get; init; } = "";
+
     /// <returns>Null unless the text starts with v=DMARC1. The version is case-sensitive.</returns>
     public static DmarcRecord? Parse(string text)
     {
@@ -54,7 +57,10 @@ internal sealed record DmarcRecord(
         return new(
             isNone ? DmarcRequest.Nothing : policy!.Value, isNone ? null : existing, isNone ? null : missing,
             tags.GetValueOrDefault("adkim") == "s", tags.GetValueOrDefault("aspf") == "s",
-            tags.GetValueOrDefault("t") == "y", suffix, isMalformed && !isReported);
+            tags.GetValueOrDefault("t") == "y", suffix, isMalformed && !isReported)
+        {
+            Addresses = isReported ? tags["rua"] : "",
+        };
     }
 
     /// <summary>Returns the only DMARC record of a name. If there are several, all are ignored (§4.10).</summary>

@@ -45,7 +45,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
     private async Task<OriginReport> CheckAsync(Run run)
     {
         var dmarc = new DmarcCheck(dns);
-        var keys = new DkimKeys(dns, run.Lookups);
+        var keys = new DkimKeys(dns, run.Lookups, run.Facts.IsTlsReport);
         var prepared = Task.WhenAll(run.Authors.Take(options.AuthorDomainsMax).Select(x => WithinAsync(
             async y =>
             {
@@ -86,7 +86,10 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
         ];
         return new(
             verdicts, ResultsField.Write(run.Facts.AuthservId, verdicts),
-            isOverridden ? DmarcRequest.Nothing : author.Request, author.AuthorDomain, isOverridden);
+            isOverridden ? DmarcRequest.Nothing : author.Request, author.AuthorDomain, isOverridden)
+        {
+            Reported = author.Reported,
+        };
     }
 
     private Task<SpfVerdict> CheckSpfAsync(SpfQuestion question, Run run) => run.Facts.IsPassedOn

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Remote.SenderChecks;
 
 namespace MailCluster.Remote.Origin;
 
@@ -10,6 +11,9 @@ public sealed record OriginFacts(IPAddress Client, string HeloName, string Rever
 {
     /// <summary>The client is a trusted server that only passes the message on, so SPF cannot be checked.</summary>
     internal bool IsPassedOn { get; init; }
+
+    /// <summary>Keys that may sign only TLS reports count too.</summary>
+    internal bool IsTlsReport { get; init; }
 }
 
 /// <param name="Field">The Authentication-Results field with its CRLF, to be placed above our Received field.</param>
@@ -20,4 +24,8 @@ public sealed record OriginFacts(IPAddress Client, string HeloName, string Rever
 /// <param name="IsOverridden">DMARC failed, but a trusted sealer recorded a pass (RFC 8617 §7.2.1).</param>
 public sealed record OriginReport(
     ImmutableArray<OriginVerdict> Verdicts, ReadOnlyMemory<byte> Field, DmarcRequest Request, string AuthorDomain,
-    bool IsOverridden);
+    bool IsOverridden)
+{
+    /// <inheritdoc cref="DmarcVerdict.Reported"/>
+    internal ReportedPolicy? Reported { get; init; }
+}

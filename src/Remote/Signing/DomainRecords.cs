@@ -35,14 +35,14 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             records.Add(await CheckKeyAsync(key, cancellationToken).ConfigureAwait(false));
         }
 
-        records.Add(await PolicyAsync(domain, cancellationToken).ConfigureAwait(false));
+        records.Add(await PolicyAsync(domain, hosts.ReportsTo, cancellationToken).ConfigureAwait(false));
         records.Add(await HintAsync(
             $"_mta-sts.{domain}", "STSv1", "id", "v=STSv1; id=1",
             "asks senders to use verified TLS; this also needs a policy at "
             + $"https://mta-sts.{domain}/.well-known/mta-sts.txt (RFC 8461)", cancellationToken)
             .ConfigureAwait(false));
         records.Add(await HintAsync(
-            $"_smtp._tls.{domain}", "TLSRPTv1", "rua", $"v=TLSRPTv1; rua=mailto:postmaster@{domain}",
+            $"_smtp._tls.{domain}", "TLSRPTv1", "rua", $"v=TLSRPTv1; rua=mailto:{hosts.ReportsTo}@{domain}",
             "asks senders to report TLS failures (RFC 8460)", cancellationToken)
             .ConfigureAwait(false));
         foreach (var service in hosts.Services)
@@ -211,9 +211,10 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         list is null || list.Split(':').Any(each => each.Trim() is "*" || each.Trim() == one);
 
     /// <summary>Checks the domain's DMARC record, or the one that it inherits from a parent (RFC 9989 §4.10).</summary>
-    private async ValueTask<PublishedRecord> PolicyAsync(string domain, CancellationToken cancellationToken)
+    private async ValueTask<PublishedRecord> PolicyAsync(
+        string domain, string reportsTo, CancellationToken cancellationToken)
     {
-        var wanted = $"v=DMARC1; p=none; rua=mailto:postmaster@{domain}";
+        var wanted = $"v=DMARC1; p=none; rua=mailto:{reportsTo}@{domain}";
         var (record, found) = await PolicyOfAsync(domain, wanted, cancellationToken).ConfigureAwait(false);
 
         // The policy of a top-level domain is no substitute for one that the owner publishes.

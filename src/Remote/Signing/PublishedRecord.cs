@@ -33,6 +33,9 @@ public sealed record PublishedRecord(
 /// </param>
 public sealed record MailHosts(ImmutableArray<string> Names, ImmutableArray<IPAddress> Addresses)
 {
+    /// <summary>The local part of the address that is proposed for DMARC and TLS reports.</summary>
+    internal string ReportsTo { get; init; } = "postmaster";
+
     /// <summary>The services that mail clients can discover through SRV records.</summary>
     public ImmutableArray<MailService> Services { get; init; } = [];
 

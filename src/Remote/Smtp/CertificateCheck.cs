@@ -30,6 +30,12 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
     /// <summary>The handshake failed because this check rejected the certificate.</summary>
     public bool HasRefused { get; private set; }
 
+    /// <summary>A requirement that only sets <see cref="Problem"/>, and refuses nothing.</summary>
+    public TlsDemand.Verified? Tested { get; init; }
+
+    /// <summary>The validation error as a result type of RFC 8460 §4.3.1, or null for none.</summary>
+    public string? Problem { get; private set; }
+
     /// <param name="name">The name for SNI, unless DANE supplies its own (RFC 7672 §8.1).</param>
     public SslClientAuthenticationOptions OptionsFor(string name) => new()
     {
@@ -37,7 +43,10 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
         CertificateChainPolicy = Policy(null),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
-            HasRefused = !IsAccepted(certificate as X509Certificate2, chain, errors);
+            var shown = certificate as X509Certificate2;
+            HasRefused = !IsAccepted(demand, shown, chain, errors);
+            Problem = HasRefused ? Describe(demand, shown)
+                : Tested is null || IsAccepted(Tested, shown, chain, errors) ? null : Describe(Tested, shown);
             return !HasRefused;
         },
     };
@@ -68,7 +77,13 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
             && pattern.AsSpan(1).Equals(name.AsSpan(dot), StringComparison.OrdinalIgnoreCase);
     }
 
-    private bool IsAccepted(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) => demand switch
+    private string Describe(TlsDemand unmet, X509Certificate2? certificate) =>
+        certificate is null || unmet is not TlsDemand.Verified verified ? "validation-failure"
+        : certificate.NotAfter < clock.GetLocalNow().DateTime ? "certificate-expired"
+        : HasName(certificate, verified.Names) ? "certificate-not-trusted" : "certificate-host-mismatch";
+
+    private bool IsAccepted(
+        TlsDemand required, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) => required switch
     {
         TlsDemand.Verified verified =>
             certificate is not null && HasName(certificate, verified.Names)

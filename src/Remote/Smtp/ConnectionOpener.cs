@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using MailCluster.Actors.Sending;
+using MailCluster.Remote.Feedback;
 using MailCluster.Remote.OAuth;
 using MailCluster.Shared.Smtp.Client;
 
@@ -104,6 +105,12 @@ internal sealed class ConnectionOpener(
         {
             fault = await ConnectAsync(connection, address, host.Port).ConfigureAwait(false)
                 ?? await IntroduceAsync(connection, host, mayEncrypt).ConfigureAwait(false);
+        }
+
+        if (mayEncrypt && !cancellationToken.IsCancellationRequested && host.Reported is { } policy
+            && TlsSession.Of(host, address, connection, fault) is { } session)
+        {
+            options.OnSession?.Invoke(policy.Domain, session);
         }
 
         if (fault is null && !connection.IsCancelled)
@@ -236,7 +243,10 @@ internal sealed class ConnectionOpener(
 
     private async ValueTask<HostFault?> SecureAsync(RemoteConnection connection, RemoteHost host)
     {
-        var check = new CertificateCheck(connection.Key.Tls, options.Roots, clock);
+        var check = new CertificateCheck(connection.Key.Tls, options.Roots, clock)
+        {
+            Tested = host.Reported?.Tested is null ? null : new([host.Name]),
+        };
         connection.Allow(options.Times.Hello);
         try
         {
@@ -246,6 +256,10 @@ internal sealed class ConnectionOpener(
         catch (Exception e) when (RemoteConnection.IsBreak(e) || e is CryptographicException)
         {
             return check.HasRefused ? HostFault.WrongCertificate : HostFault.HandshakeFailed;
+        }
+        finally
+        {
+            connection.CertificateProblem = check.Problem;
         }
     }
 

@@ -27,6 +27,9 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     /// <summary>The address to connect from, or null to let the system choose.</summary>
     public SourceAddress? Source { get; init; }
 
+    /// <inheritdoc cref="CertificateCheck.Problem"/>
+    public string? CertificateProblem { get; set; }
+
     /// <summary>The commands that the next flush sends.</summary>
     public ArrayBufferWriter<byte> Output { get; } = new(1024);
 

@@ -1,11 +1,15 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Remote.Feedback;
 
 namespace MailCluster.Remote.Smtp;
 
 /// <summary>The settings of the SMTP client and its connection pool.</summary>
 public sealed record SmtpClientOptions
 {
+    /// <summary>Is told the domain and the result of each session that counts for a TLS report.</summary>
+    internal Action<string, TlsSession>? OnSession { get; init; }
+
     /// <summary>
     /// The name sent in EHLO, with A-labels. It should resolve to this node's address, because many servers check that
     /// (RFC 5321 §4.1.1.1).

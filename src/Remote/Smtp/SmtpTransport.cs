@@ -112,7 +112,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                     : new TransferEnd.NotTried(place.Grant is SlotGrant.Busy ? Congested : Draining);
             }
 
-            var fault = await UseAsync(place, host, key, attempt, cancellationToken).ConfigureAwait(false);
+            var tried = transfer.IsFeedback ? host with { Reported = null } : host;
+            var fault = await UseAsync(place, tried, key, attempt, cancellationToken).ConfigureAwait(false);
             if (attempt.IsOver)
             {
                 break;

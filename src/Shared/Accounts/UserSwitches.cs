@@ -29,24 +29,15 @@ internal static class ProtocolSwitch
     public const string IsOff = "this protocol is turned off for the user";
 
     /// <summary>Returns the refusal that replaces the answer if the user may not use the protocol, or null.</summary>
-    public static SaslAnswer? Refuse(SaslAnswer answer, UserSwitches protocol) => answer switch
-    {
-        SaslAnswer.PasswordAccepted { Identity: var user } when user.SwitchedOff.HasFlag(protocol) =>
-            new SaslAnswer.PasswordRefused(),
-        SaslAnswer.Keys { Identity: { } user } keys when user.SwitchedOff.HasFlag(protocol) =>
-            keys with { Identity = null },
-        SaslAnswer.Account { Identity: { } user } when user.SwitchedOff.HasFlag(protocol) =>
-            new SaslAnswer.Account(Identity: null),
-        _ => null,
-    };
+    public static SaslAnswer? Refuse(SaslAnswer answer, UserSwitches protocol) =>
+        answer.FindUser() is { } user && user.SwitchedOff.HasFlag(protocol) ? answer.WithUser(null) : null;
 
     /// <summary>
     /// Returns whether the login must get a temporary failure, because a move has closed the mailbox. Clients then try
     /// again later, and do not ask for another password. The user can still send mail.
     /// </summary>
-    public static bool IsClosed(SaslAnswer answer, UserSwitches protocol) => protocol != UserSwitches.Smtp
-        && answer is SaslAnswer.PasswordAccepted { Identity.IsClosed: true }
-            or SaslAnswer.Keys { Identity.IsClosed: true } or SaslAnswer.Account { Identity.IsClosed: true };
+    public static bool IsClosed(SaslAnswer answer, UserSwitches protocol) =>
+        protocol != UserSwitches.Smtp && answer.FindUser() is { IsClosed: true };
 
     public static UserSwitches Of(string protocol) => protocol switch
     {

@@ -19,6 +19,8 @@ internal sealed record Annotation(string Name, byte[]? Value)
     /// <summary>Shows the folder's special-use attribute (RFC 6154 §4).</summary>
     public const string SpecialUse = "/private/specialuse";
 
+    public bool IsShared => Name.StartsWith("/shared/", StringComparison.Ordinal);
+
     /// <summary>Returns the name in lower case, or null if RFC 5464 §3.2 forbids it.</summary>
     /// <param name="isPrefix">Also accepts a name such as "/private", below which a client lists entries.</param>
     public static string? Normalize(string name, bool isPrefix)

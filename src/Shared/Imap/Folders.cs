@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap;
 
@@ -8,14 +9,14 @@ internal static class Folders
 {
     /// <summary>Looks up a folder and continues with it, or replies NO if it does not exist.</summary>
     /// <param name="name">The folder name, or null if it could not be decoded.</param>
-    /// <param name="code">The response code for the NO reply (RFC 9051 §7.1).</param>
-    public static void Find(ImapSession session, string? name, Action<FolderRow> then, string code = "NONEXISTENT") =>
-        Find(session, name, (folder, _) => then(folder), code);
+    /// <param name="needs">The command is refused without these rights on the folder.</param>
+    public static void Find(ImapSession session, string? name, AccessRights needs, Action<FolderRow> then) =>
+        Find(session, name, needs, (folder, _) => then(folder));
 
-    /// <inheritdoc cref="Find(ImapSession, string?, Action{FolderRow}, string)"/>
+    /// <inheritdoc cref="Find(ImapSession, string?, AccessRights, Action{FolderRow})"/>
     public static void Find(
-        ImapSession session, string? name, Action<FolderRow, MailboxFolders> then, string code = "NONEXISTENT") =>
-        session.Ask(new ImapEffect.ListFolders { Only = FolderName.Normalize(name ?? FolderName.Inbox) }, folders =>
+        ImapSession session, string? name, AccessRights needs, Action<FolderRow, MailboxFolders> then) =>
+        session.Ask(Lookup(name, needs), folders =>
         {
             if (name is not null && folders.Find(name) is { } folder)
             {
@@ -23,16 +24,28 @@ internal static class Folders
             }
             else
             {
-                NotThere(session, code);
+                // The target of APPEND or COPY could be created first (RFC 9051 §7.1).
+                NotThere(session, needs == AccessRights.Insert ? "TRYCREATE" : AccessDenial.NotFound.Code);
             }
         });
 
+    public static ImapEffect.ListFolders Lookup(string? name, AccessRights needs) =>
+        new() { Only = FolderName.Normalize(name ?? FolderName.Inbox), Needs = name is null ? default : needs };
+
+    /// <summary>Refuses a change to a folder that is selected read-only.</summary>
+    public static void RefuseReadOnly(ImapSession session) => session.No(
+        session.Selection!.Rights.HasAny(AccessRules.Changing) ? "CANNOT" : "NOPERM", "The mailbox is open read-only");
+
     public static void NotThere(ImapSession session, string code = "NONEXISTENT") =>
-        session.No(code, "There is no such mailbox");
+        session.No(code, AccessDenial.NotFound.Text);
 
     /// <summary>Requests a change, and replies with OK or with the reason for its failure.</summary>
     public static void Change(ImapSession session, MailboxChange change, string text) =>
-        session.Ask(new ImapEffect.Change(change), changed =>
+        Change(session, new ImapEffect.Change(change), text);
+
+    /// <inheritdoc cref="Change(ImapSession, MailboxChange, string)"/>
+    public static void Change(ImapSession session, ImapEffect.Question<MailboxChanged> change, string text) =>
+        session.Ask(change, changed =>
         {
             if (changed.Outcome == ChangeOutcome.Done)
             {

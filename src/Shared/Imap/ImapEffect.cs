@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap;
 
@@ -59,15 +61,29 @@ public abstract record ImapEffect
     {
         /// <summary>If set, the answer needs only this folder, one folder below it, and its subscription.</summary>
         internal string? Only { get; init; }
+
+        /// <summary>The rights that the command needs on the folder <see cref="Only"/>.</summary>
+        internal AccessRights Needs { get; init; }
+
+        /// <summary>The answer includes the folders that others share with the user.</summary>
+        internal bool WithShares { get; init; }
     }
 
     public sealed record CountFolder(FolderRow Folder) : Question<FolderCounts>;
 
     /// <summary>Selects a folder.</summary>
-    public sealed record OpenFolder(FolderId Folder, bool IsReadOnly) : Question<OpenedFolder>;
+    public sealed record OpenFolder(FolderId Folder, bool IsReadOnly) : Question<OpenedFolder>
+    {
+        /// <inheritdoc cref="FolderRow.Access"/>
+        internal FolderAccess? Access { get; init; }
+    }
 
     /// <summary>Reads the current state of a folder without selecting it.</summary>
-    public sealed record ReadFolder(FolderId Folder) : Question<OpenedFolder>;
+    public sealed record ReadFolder(FolderId Folder) : Question<OpenedFolder>
+    {
+        /// <inheritdoc cref="FolderRow.Access"/>
+        internal FolderAccess? Access { get; init; }
+    }
 
     /// <summary>
     /// Reads the current state of the selected folder, including at least the change with this MODSEQ.
@@ -77,8 +93,22 @@ public abstract record ImapEffect
     /// <param name="Octets">The number of bytes that the change adds, which must fit within the quota.</param>
     public sealed record Change(MailboxChange Value, long Octets = 0) : Question<MailboxChanged>
     {
-        /// <summary>The change copies messages from another folder to Trash, which a full mailbox may do too.</summary>
+        /// <summary>The change puts messages from another folder into Trash, which a full mailbox may do too.</summary>
         internal bool IsCopyToTrash { get; init; }
+
+        /// <summary>New folders get no grants from their parents, because they are the target of a RENAME.</summary>
+        internal bool InheritsNothing { get; init; }
+
+        /// <summary>The change copies or moves messages of the selected folder.</summary>
+        internal bool IsFromSelected { get; init; }
+
+        /// <summary>The junk lesson of a copy or move, if the host learns from its users.</summary>
+        internal LessonKind Lesson { get; init; }
+
+        /// <summary>
+        /// That of the folder that is added to or deleted. Flags and removals always concern the selected folder.
+        /// </summary>
+        internal FolderAccess? Access { get; init; }
     }
 
     /// <summary>Sends one FETCH response per message. The driver writes them as it reads the messages.</summary>
@@ -106,7 +136,22 @@ public abstract record ImapEffect
     /// <summary>Finds the UIDs that have been expunged from the selected folder since a MODSEQ.</summary>
     public sealed record FindRemoved(FolderId Folder, ModSeq Since) : Question<RemovedUids>;
 
-    public sealed record ShowQuota : Question<QuotaShown>;
+    public sealed record ShowQuota : Question<QuotaShown>
+    {
+        /// <summary>The quota root, which is empty for the session's own mailbox.</summary>
+        internal string Root { get; init; } = "";
+    }
+
+    /// <summary>Creates a folder in the namespace of other users.</summary>
+    internal sealed record CreateShared(string Name) : Question<MailboxChanged>;
+
+    /// <summary>Renames a folder. At least one of the names is in the namespace of other users.</summary>
+    internal sealed record RenameShared(string From, string To) : Question<MailboxChanged>;
+
+    internal sealed record ReadAcl(FolderRow Folder) : Question<Grant[]>;
+
+    internal sealed record WriteAcl(FolderRow Folder, string Identifier, RightsChange Rights)
+        : Question<MailboxChanged>;
 
     /// <summary>Reads all annotations of a folder, or with null the user's server annotations (RFC 5464).</summary>
     internal sealed record ReadAnnotations(FolderRow? Folder) : Question<Annotation[]>;
@@ -133,7 +178,11 @@ public sealed record CompressionStarted;
 /// <param name="View">Null if the folder no longer exists.</param>
 /// <param name="IsExact">The view includes every write that was acknowledged before the command began.</param>
 /// <param name="RecentFrom">The first UID that no other session has seen, or null if there are no new messages.</param>
-public sealed record OpenedFolder(FolderView? View, bool IsExact = false, Uid? RecentFrom = null);
+public sealed record OpenedFolder(FolderView? View, bool IsExact = false, Uid? RecentFrom = null)
+{
+    /// <summary>The present rights on the selected folder, or null if it is the user's own.</summary>
+    internal FolderAccess? Access { get; init; }
+}
 
 /// <param name="Gone">The UIDs of messages that were removed before they could be read, or null.</param>
 /// <param name="IsAnyUnknown">Some parts were not decoded because their transfer encoding is unknown.</param>

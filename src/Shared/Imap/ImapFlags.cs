@@ -18,6 +18,9 @@ public static class ImapFlags
     public static MessageAttributes Find(string name) =>
         Names.FirstOrDefault(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Flag;
 
+    internal static IEnumerable<string> NamesOf(MessageAttributes flags) =>
+        Names.Where(entry => (flags & entry.Flag) != 0).Select(static entry => "\\" + entry.Name);
+
     /// <summary>Writes a flag list such as "(\Seen $Forwarded)".</summary>
     public static void Write(
         IBufferWriter<byte> output, MessageAttributes flags, long keywords, ImmutableArray<string> names,

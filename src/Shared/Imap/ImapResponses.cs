@@ -1,5 +1,6 @@
 using System.Buffers;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap;
 
@@ -11,13 +12,14 @@ internal static class ImapResponses
     /// </summary>
     public static void Flags(IBufferWriter<byte> output, ImapSelection selection)
     {
-        var view = selection.View;
-        var names = string.Join(' ', view.Keywords.Prepend(@"\Answered \Flagged \Deleted \Seen \Draft"));
-        var isFull = view.Keywords.Length == KeywordSet.Capacity && KeywordSet.All
-            == view.Messages().Aggregate(default(KeywordSet), static (all, message) => all.Union(message.AllKeywords));
+        var keywords = selection.AnnounceKeywords();
+        var names = string.Join(' ', keywords.Prepend(@"\Answered \Flagged \Deleted \Seen \Draft"));
+        var isFull = keywords.Length == KeywordSet.Capacity && selection.UsedKeywords() == KeywordSet.All;
         output.Say($"* FLAGS ({names})\r\n* OK [PERMANENTFLAGS (");
+        var permanent = ImapFlags.NamesOf(AccessRules.FlagsOf(selection.Rights)).Concat(
+            !selection.Rights.Has(AccessRights.Write) ? [] : isFull ? keywords : keywords.Add(@"\*"));
         output.Say(selection.IsReadOnly ? ")] Read-only mailbox\r\n"
-            : $"{names}{(isFull ? "" : @" \*")})] Flags can be stored\r\n");
+            : $"{string.Join(' ', permanent)})] Flags can be stored\r\n");
     }
 
     /// <summary>The response that ends a command (RFC 9051 §7.1).</summary>
@@ -43,6 +45,8 @@ internal static class ImapResponses
         ConnectionEndReason.ServerFault => "[SERVERBUG] Internal error; try again later",
         ConnectionEndReason.AccountDisabled => "The account is suspended or has been removed",
         ConnectionEndReason.LoginRevoked => "The login is no longer valid",
+        ConnectionEndReason.AccessWithdrawn => "Access to the mailbox was withdrawn",
+        ConnectionEndReason.AccessUnchecked => "[UNAVAILABLE] Access to the mailbox cannot be checked now",
         ConnectionEndReason.EndedByAdministrator => "The session was ended by an administrator",
         _ => "Closing",
     };
@@ -58,8 +62,9 @@ internal static class ImapResponses
         IBufferWriter<byte> output, ListedFolder folder, bool isExtended, bool saysSubscribed, bool isUtf8)
     {
         output.Say("* LIST (");
-        output.Say(folder.Row is not null ? "" : isExtended ? "\\NonExistent " : "\\Noselect ");
-        output.Say(folder.HasChildren ? "\\HasChildren" : "\\HasNoChildren");
+        output.Say(folder.Row is null ? isExtended ? "\\NonExistent " : "\\Noselect "
+            : folder.IsUnselectable ? "\\Noselect " : "");
+        output.Say(folder.HasChildren switch { true => "\\HasChildren", false => "\\HasNoChildren", _ => "" });
         output.Say(saysSubscribed && folder.IsSubscribed ? " \\Subscribed" : "");
         output.Say(folder.Row?.SpecialUse is { } use ? " " + use : "");
         output.Say(") \"/\" ");

@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap;
 
@@ -9,6 +12,9 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <summary>The indexes of messages whose flag changes have not been reported yet, or null.</summary>
     private List<int>? _untoldFlags;
 
+    /// <summary>The keywords that the last FLAGS response has named, if the folder is another user's.</summary>
+    private KeywordSet _announced;
+
     public FolderView View { get; private set; } = view;
 
     /// <summary>The folder as it was last read. Unlike the view, it does not contain expunged messages.</summary>
@@ -17,8 +23,42 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
     /// <summary>The view still contains expunged messages, and its HIGHESTMODSEQ predates their removal.</summary>
     public bool HasUntoldRemovals { get; private set; }
 
-    /// <summary>The folder was opened with EXAMINE.</summary>
+    /// <summary>The folder was opened with EXAMINE, or without a right to change it.</summary>
     public bool IsReadOnly => isReadOnly;
+
+    /// <inheritdoc cref="FolderRow.Access"/>
+    public FolderAccess? Access { get; set; }
+
+    public FolderRole Role { get; init; }
+
+    /// <summary>The rights at the last refresh. They only shape the responses.</summary>
+    public AccessRights Rights => Access?.Rights ?? AccessRights.Owner;
+
+    /// <summary>Folder ids are unique only within one mailbox.</summary>
+    public bool Is(FolderRow folder) => View.Folder == folder.Id && Access?.Owner == folder.Access?.Owner;
+
+    public KeywordSet UsedKeywords() =>
+        View.Messages().Aggregate(default(KeywordSet), static (all, message) => all.Union(message.AllKeywords));
+
+    /// <summary>
+    /// Returns the keywords for a FLAGS response. All folders of a mailbox share one list, so another user gets only
+    /// those of the messages in this folder.
+    /// </summary>
+    public ImmutableArray<string> AnnounceKeywords() => Access is { IsInNamespace: true } && !View.Keywords.IsEmpty
+        ? (_announced = UsedKeywords()).NamesIn(View.Keywords) : View.Keywords;
+
+    /// <summary>Reports the permanent flags again if a change of rights affects them (RFC 4314 §5.1.1).</summary>
+    public void TakeRights(ImapSession session, OpenedFolder opened)
+    {
+        if (Access is { } before && opened.Access is { } now && now != before)
+        {
+            Access = now;
+            if (!isReadOnly && AccessRules.FlagsOf(now.Rights) != AccessRules.FlagsOf(before.Rights))
+            {
+                ImapResponses.Flags(session.Output, this);
+            }
+        }
+    }
 
     public RecentUids Recent { get; } = new(recentFrom);
 
@@ -88,7 +128,10 @@ internal sealed class ImapSelection(FolderView view, bool isReadOnly, Uid recent
             output.Say($"* {difference.Removed[i] + 1} EXPUNGE\r\n");
         }
 
-        var hasNewKeywords = !next.Keywords.AsSpan().SequenceEqual(View.Keywords.AsSpan());
+        var hasNewKeywords = Access is { IsInNamespace: true }
+            ? difference.Changed.Concat(Enumerable.Range(next.Count - difference.Added, difference.Added))
+                .Any(index => _announced.Union(next[index].AllKeywords) != _announced)
+            : !next.Keywords.AsSpan().SequenceEqual(View.Keywords.AsSpan());
         View = next;
         if (difference.Added > 0)
         {

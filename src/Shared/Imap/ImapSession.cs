@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap;
 
@@ -32,6 +33,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     /// <summary>The maximum length of the next line, including CRLF.</summary>
     public int LineOctetsMax => State == ImapStates.Sasl ? SaslLineOctetsMax
         : IsAuthenticated ? options.MaxCommandSize
+        : TokenExchange.IsAmong(options.Mechanisms) ? TokenExchange.LineBytesMax
         : Math.Min(options.MaxCommandSize, ImapSessionOptions.CommandSizeBeforeLogin);
 
     /// <summary>The current state. Exactly one flag is set.</summary>
@@ -100,6 +102,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     /// <summary>The tag of the current command.</summary>
     internal string Tag { get; set; } = "";
+
+    /// <summary>The namespace of other users in the last listing, or null.</summary>
+    internal SharedNamespace? Namespace { get; private set; }
 
     /// <summary>The selected folder, or null if there is none.</summary>
     internal ImapSelection? Selection { get; private set; }
@@ -177,12 +182,19 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     {
         Demand(ImapExpects.Answer);
         Begin(effects);
-        var then = answer is OutOfTime ? _ => No("LIMIT", "The search timed out") : _then!;
+        var then = answer switch
+        {
+            OutOfTime => _ => No("LIMIT", "The search timed out"),
+            AccessDenial => Deny,
+            _ => _then!,
+        };
         _then = null;
+        Namespace = (answer as MailboxFolders)?.Namespace ?? Namespace;
         if (answer is OpenedFolder opened)
         {
             _hasReadFolder = true;
             Selection?.TakeRecent(opened);
+            Selection?.TakeRights(this, opened);
         }
 
         then(answer);
@@ -231,7 +243,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     public void Drain() => IsDraining = true;
 
     /// <summary>Emits a question as the step's last effect. <paramref name="then"/> receives the answer.</summary>
-    /// <param name="otherwise">Runs if no answer is available. If null, the command fails with NO.</param>
+    /// <param name="otherwise">Runs if the answer is unavailable or denied. If null, the command gets NO.</param>
     internal void Ask<TAnswer>(
         ImapEffect.Question<TAnswer> question, Action<TAnswer> then, Action? otherwise = null)
         where TAnswer : class
@@ -281,6 +293,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         Tag = ImapCommandText.TryReadTag(command, out var tag, out _) ? tag : "*";
 
     internal void No(string? code, string text) => Tell("NO", code, text);
+
+    internal void No(AccessDenial denial) => No(denial.Code, denial.Text);
 
     internal void TryLater() => No("UNAVAILABLE", "Try again later");
 
@@ -457,6 +471,18 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
                     TryLater();
                 }
             });
+    }
+
+    private void Deny(object answer)
+    {
+        if (_otherwise is { } otherwise)
+        {
+            otherwise();
+        }
+        else
+        {
+            No((AccessDenial)answer);
+        }
     }
 
     private void Tell(string status, string? code, string text)

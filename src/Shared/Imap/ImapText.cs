@@ -60,6 +60,20 @@ public static class ImapText
 
         public void SayString(string text) => output.SayString(Encoding.UTF8.GetBytes(text));
 
+        /// <summary>Writes an atom if possible, which simple clients expect of an address.</summary>
+        internal void SayAString(string text)
+        {
+            if (text.Length > 0 && !text.Equals("NIL", StringComparison.OrdinalIgnoreCase)
+                && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || "@.-_+$".Contains(letter)))
+            {
+                output.Say(text);
+            }
+            else
+            {
+                output.SayString(text);
+            }
+        }
+
         /// <summary>Writes an nstring, which is NIL for null.</summary>
         public void SayNullable(string? text)
         {

@@ -15,6 +15,11 @@ public static class ListPattern
             return name == pattern;
         }
 
+        if (pattern.EndsWith('*') && pattern.AsSpan().IndexOfAny('*', '%') == pattern.Length - 1)
+        {
+            return name.AsSpan().StartsWith(pattern.AsSpan(..^1));
+        }
+
         // reached[n] is true if the pattern so far matches the first n characters.
         var reached = new bool[name.Length + 1];
         reached[0] = true;

@@ -12,4 +12,8 @@ public static class ObjectIds
 
     /// <summary>Returns the MAILBOXID.</summary>
     public static string Of(FolderId folder, UidValidity uidValidity) => $"F{uidValidity.Value}-{folder.Value}";
+
+    /// <summary>Another user's folder also has its owner in the MAILBOXID, which must be unique in a login.</summary>
+    internal static string Of(FolderRow folder, UidValidity uidValidity) =>
+        Of(folder.Id, uidValidity) + (folder.Access is { IsInNamespace: true } other ? $"-{other.Owner.Value}" : "");
 }

@@ -51,7 +51,7 @@ internal sealed class StatusItems(ImmutableArray<string> names)
             before = " ";
             if (name == "MAILBOXID")
             {
-                output.Say($"({ObjectIds.Of(folder.Id, folder.UidValidity)})");
+                output.Say($"({ObjectIds.Of(folder, folder.UidValidity)})");
                 continue;
             }
 

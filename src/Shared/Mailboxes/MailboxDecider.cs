@@ -44,7 +44,7 @@ public static class MailboxDecider
             command.Octets,
             command.WireOctets,
             origin?.InternalDate ?? now,
-            command.Traits & ~(MessageTraits.Junk | MessageTraits.SenderChecked),
+            command.Traits & ~(MessageTraits.Junk | MessageTraits.SenderChecked | MessageTraits.Scored),
             origin?.Flags ?? MessageAttributes.None,
             origin?.UniqueId);
         return new MailboxDecision(added, MailboxRefusal.None);

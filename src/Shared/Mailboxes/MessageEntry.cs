@@ -45,6 +45,12 @@ public enum MessageTraits
     /// delivery.
     /// </summary>
     ArchiveCopy = 512,
+
+    /// <summary>With <see cref="ArchiveCopy"/>: the copy is for the Sent folder of a shared mailbox.</summary>
+    SentCopy = 1024,
+
+    /// <summary>The topmost X-Junk-Score field is this server's. The flag is not kept after delivery.</summary>
+    Scored = 2048,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

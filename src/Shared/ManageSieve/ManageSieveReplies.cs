@@ -62,6 +62,8 @@ internal static class ManageSieveReplies
         ConnectionEndReason.ServerFault => Bye("An internal error occurred", TryLater),
         ConnectionEndReason.AccountDisabled => Bye("The account is suspended or has been removed"),
         ConnectionEndReason.LoginRevoked => Bye("The login is no longer valid"),
+        ConnectionEndReason.AccessWithdrawn => Bye("Access to the mailbox was withdrawn"),
+        ConnectionEndReason.AccessUnchecked => Bye("Access to the mailbox cannot be checked now", TryLater),
         ConnectionEndReason.EndedByAdministrator => Bye("The session was ended by an administrator"),
         ConnectionEndReason.LimitExceeded or ConnectionEndReason.NotAllowed => TooManyConnections,
         ConnectionEndReason.ProtocolErrors => Bye("Too many invalid commands"),

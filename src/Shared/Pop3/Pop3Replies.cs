@@ -36,6 +36,7 @@ public static class Pop3Replies
     internal static readonly Pop3Effect.Reply TooManyErrors = Bad("Too many errors, closing connection");
 
     internal static readonly Pop3Effect.Reply NoSuchMessage = Bad("No such message");
+    internal static readonly Pop3Effect.Reply MayNotDelete = Bad("You may not delete messages in this mailbox");
     internal static readonly Pop3Effect.Reply MessageIsMarked = Bad("Message is marked for deletion");
     internal static readonly Pop3Effect.Reply NeedsUtf8 = Bad("[UTF8] Message needs UTF8 mode");
     internal static readonly Pop3Effect.Reply MessageGone = Bad("Message was removed by another session");
@@ -73,6 +74,8 @@ public static class Pop3Replies
         ConnectionEndReason.ServerFault => FaultClosing,
         ConnectionEndReason.AccountDisabled => Bad("The account is suspended or has been removed"),
         ConnectionEndReason.LoginRevoked => Bad("The login is no longer valid"),
+        ConnectionEndReason.AccessWithdrawn => Bad("Access to the mailbox was withdrawn"),
+        ConnectionEndReason.AccessUnchecked => Bad("[SYS/TEMP] Access to the mailbox cannot be checked now"),
         ConnectionEndReason.EndedByAdministrator => Bad("The session was ended by an administrator"),
         ConnectionEndReason.LimitExceeded or ConnectionEndReason.NotAllowed => LimitClosing,
         ConnectionEndReason.ProtocolErrors or ConnectionEndReason.LogonFailures => TooManyErrors,

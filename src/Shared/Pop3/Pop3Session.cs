@@ -36,7 +36,9 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         : _question is null ? Pop3Expects.Line : Pop3Expects.Answer;
 
     /// <summary>The maximum length of the next line, including CRLF.</summary>
-    public int LineOctetsMax => State == Pop3States.Sasl ? SaslLineOctetsMax : options.MaxCommandSize;
+    public int LineOctetsMax => State == Pop3States.Sasl ? SaslLineOctetsMax
+        : State == Pop3States.Authorization && TokenExchange.IsAmong(options.Mechanisms) ? TokenExchange.LineBytesMax
+        : options.MaxCommandSize;
 
     /// <summary>The current state. Exactly one flag is set.</summary>
     public Pop3States State { get; private set; } = Pop3States.Authorization;
@@ -114,6 +116,10 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         {
             CommandName = Pop3CommandTable.SaslName;
             Login.Respond(this, line, effects);
+        }
+        else if (line.Length + 2 > options.MaxCommandSize && !TokenExchange.IsAuthCommand(line))
+        {
+            LineFault(Wire.LineFault.TooLong, effects);
         }
         else
         {

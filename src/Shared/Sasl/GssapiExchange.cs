@@ -123,7 +123,7 @@ internal sealed class GssapiExchange(SaslContext context) : ISaslExchange
         }
 
         _stage = Stage.AccountAsked;
-        return (SaslStep?)_name!.Ask(context.Realms) ?? Fail(SaslFailure.BadCredentials);
+        return (SaslStep?)_name!.Ask(context.Realms, _authorizationIdentity) ?? Fail(SaslFailure.BadCredentials);
     }
 
     /// <summary>

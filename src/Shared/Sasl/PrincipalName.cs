@@ -38,22 +38,29 @@ internal sealed record PrincipalName(string User, string Realm, string Text)
     }
 
     /// <summary>Returns the account lookup for this name, or null if the realm maps to no mail domain.</summary>
-    public SaslStep.FindAccount? Ask(RealmMap realms) =>
-        (IsAddress ? Realm : realms.DomainOf(Realm)) is { } domain ? new($"{User}@{domain}") : null;
+    public SaslStep.FindAccount? Ask(RealmMap realms, string authorizationIdentity = "") =>
+        (IsAddress ? Realm : realms.DomainOf(Realm)) is { } domain
+            ? new($"{User}@{domain}")
+            {
+                AuthorizationIdentity = IsOwn(authorizationIdentity) ? "" : authorizationIdentity,
+            }
+            : null;
 
     /// <param name="authorizationIdentity">
-    /// Must be empty, or the client's own principal name, user name or address.
+    /// Must be empty, or the client's own principal name, user name or address, or a mailbox that the user may open.
     /// </param>
     public SaslStep Conclude(SaslAnswer answer, string authorizationIdentity) => answer switch
     {
         SaslAnswer.Account { Identity: { } identity } when
-            SaslText.MayActAs(authorizationIdentity, Text, identity)
-            || string.Equals(authorizationIdentity, User, StringComparison.OrdinalIgnoreCase) =>
+            SaslText.MayActAs(authorizationIdentity, Text, identity) || IsOwn(authorizationIdentity) =>
             new SaslStep.Succeeded(identity),
         SaslAnswer.Account => new SaslStep.Failed(SaslFailure.BadCredentials),
         SaslAnswer.Unavailable => new SaslStep.Failed(SaslFailure.Temporary),
         _ => throw new InvalidOperationException("FindAccount must be answered with Account or Unavailable."),
     };
+
+    private bool IsOwn(string name) =>
+        name.Equals(Text, StringComparison.OrdinalIgnoreCase) || name.Equals(User, StringComparison.OrdinalIgnoreCase);
 
     private static PrincipalName? Of(string user, string realm, string text) =>
         IsPart(user) && IsPart(realm) ? new(user, realm, text) : null;

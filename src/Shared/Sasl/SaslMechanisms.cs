@@ -15,17 +15,22 @@ public static class SaslMechanisms
     public const string Plain = "PLAIN";
     public const string Login = "LOGIN";
 
-    public static readonly ImmutableArray<string> Names = [Ntlm, Gssapi, ScramSha256Plus, ScramSha256, Plain, Login];
+    internal const string OAuthBearer = "OAUTHBEARER";
+    internal const string XOAuth2 = "XOAUTH2";
+
+    public static readonly ImmutableArray<string> Names =
+        [Ntlm, Gssapi, ScramSha256Plus, ScramSha256, Plain, Login, OAuthBearer, XOAuth2];
 
     /// <summary>The mechanisms that need neither a system library nor channel binding, strongest first.</summary>
     public static readonly ImmutableArray<string> OfOurOwn = [ScramSha256, Plain, Login];
 
     /// <summary>
-    /// Whether the mechanism sends the password itself. By default, such mechanisms require TLS (RFC 4616 §6).
+    /// Whether the mechanism sends the password itself, or a token that is as good as one. By default, such mechanisms
+    /// require TLS (RFC 4616 §6, RFC 7628 §5).
     /// </summary>
     public static bool SendsPassword(string name) =>
         string.Equals(name, Plain, StringComparison.OrdinalIgnoreCase)
-        || string.Equals(name, Login, StringComparison.OrdinalIgnoreCase);
+        || string.Equals(name, Login, StringComparison.OrdinalIgnoreCase) || SendsToken(name);
 
     /// <summary>Whether the mechanism can be offered on a connection with this TLS state.</summary>
     /// <param name="passwordNeedsTls">Whether mechanisms that send the password are configured to require TLS.</param>
@@ -47,6 +52,8 @@ public static class SaslMechanisms
                 new ScramSha256Exchange(context, isPlus: false),
             _ when string.Equals(name, Plain, StringComparison.OrdinalIgnoreCase) => new PlainExchange(),
             _ when string.Equals(name, Login, StringComparison.OrdinalIgnoreCase) => new LoginExchange(),
+            _ when SendsToken(name) =>
+                new TokenExchange(isXOAuth2: string.Equals(name, XOAuth2, StringComparison.OrdinalIgnoreCase)),
             _ => null,
         };
         return exchange is not null;
@@ -58,6 +65,10 @@ public static class SaslMechanisms
     /// </summary>
     public static ImmutableArray<string> WithoutScram(ImmutableArray<string> names) =>
         names.RemoveAll(static name => name is ScramSha256 or ScramSha256Plus);
+
+    internal static bool SendsToken(string name) =>
+        string.Equals(name, OAuthBearer, StringComparison.OrdinalIgnoreCase)
+        || string.Equals(name, XOAuth2, StringComparison.OrdinalIgnoreCase);
 
     private static bool NeedsBinding(string name) =>
         string.Equals(name, ScramSha256Plus, StringComparison.OrdinalIgnoreCase);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Sasl;
 
@@ -27,11 +28,22 @@ public abstract record SaslStep
     /// </summary>
     public sealed record CheckPassword(string AuthorizationIdentity, string User, string Password) : Question;
 
+    /// <summary>Requests the check of an OAuth access token. The answer is <see cref="SaslAnswer.Account"/>.</summary>
+    /// <param name="User">The mailbox that the client has named, or null. The token decides who the person is.</param>
+    internal sealed record CheckToken(string? User, string Token) : Question
+    {
+        public override string ToString() => $"{nameof(CheckToken)} {User}";
+    }
+
     /// <summary>
     /// Requests a user's SCRAM credentials. For an unknown user, the driver returns decoy credentials that are marked
     /// as such (RFC 5802 §9).
     /// </summary>
-    public sealed record FindKeys(string User) : Question;
+    public sealed record FindKeys(string User) : Question
+    {
+        /// <summary>Empty if the client has sent none.</summary>
+        internal string AuthorizationIdentity { get; init; } = "";
+    }
 
     /// <summary>
     /// Passes an NTLM or GSSAPI token to this exchange's security context. The answer is
@@ -54,7 +66,11 @@ public abstract record SaslStep
     /// Looks up the account of a user whom NTLM or GSSAPI has authenticated. The answer is
     /// <see cref="SaslAnswer.Account"/>.
     /// </summary>
-    public sealed record FindAccount(string Address) : Question;
+    public sealed record FindAccount(string Address) : Question
+    {
+        /// <summary>Empty if the client has sent none, or has named itself.</summary>
+        internal string AuthorizationIdentity { get; init; } = "";
+    }
 
     /// <summary>
     /// The client is authenticated. SMTP and POP3 cannot send data with a success reply, so any final data, such as
@@ -89,8 +105,17 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
 
-    /// <summary>The main password at the time of the login. Null after a login by NTLM or Kerberos.</summary>
+    /// <summary>The main password at the time of the login. Null after NTLM, Kerberos or a token.</summary>
     internal PasswordStamp? Password { get; init; }
+
+    /// <summary>After a login with a token, the user's id at the login provider.</summary>
+    internal string? ProviderSubject { get; init; }
+
+    /// <summary>The other mailbox that the login opens, or null. All other members describe the person.</summary>
+    internal Delegation? Delegation { get; init; }
+
+    /// <summary>The mailbox that the login opens.</summary>
+    internal MailboxId Mailbox => (Delegation?.Account ?? Account).Mailbox;
 
     /// <summary>Ignores the state of the account at the time of the login.</summary>
     public bool Equals(SaslIdentity? other) => other is not null
@@ -118,6 +143,23 @@ public abstract record SaslAnswer
     private SaslAnswer()
     {
     }
+
+    /// <summary>Returns the user whom the answer accepts, or for SCRAM will accept after the proof.</summary>
+    internal SaslIdentity? FindUser() => this switch
+    {
+        PasswordAccepted accepted => accepted.Identity,
+        Keys keys => keys.Identity,
+        Account account => account.Identity,
+        _ => null,
+    };
+
+    /// <summary>Replaces the result of <see cref="FindUser"/>. Null gives the answer to a wrong password.</summary>
+    internal SaslAnswer WithUser(SaslIdentity? user) => this switch
+    {
+        Keys keys => keys with { Identity = user },
+        Account => new Account(user),
+        _ => user is null ? new PasswordRefused() : new PasswordAccepted(user),
+    };
 
     public sealed record PasswordAccepted(SaslIdentity Identity) : SaslAnswer;
 
@@ -150,7 +192,14 @@ public abstract record SaslAnswer
     public sealed record Octets(ReadOnlyMemory<byte> Value) : SaslAnswer;
 
     /// <param name="Identity">Null if the user does not exist or is not allowed to log in.</param>
-    public sealed record Account(SaslIdentity? Identity) : SaslAnswer;
+    public sealed record Account(SaslIdentity? Identity) : SaslAnswer
+    {
+        /// <summary>Explains to the operator why a token was refused.</summary>
+        internal string? Refusal { get; init; }
+
+        /// <summary>The token has only expired. Clients find that out by trying, so no limit counts it.</summary>
+        internal bool IsExpired { get; init; }
+    }
 
     public sealed record Unavailable : SaslAnswer;
 }

@@ -33,10 +33,10 @@ internal static class SaslText
 
     /// <summary>
     /// Checks that the authorization identity is empty or names the authenticated user (RFC 4616 §2, RFC 5802 §5.1).
-    /// Acting as another user is not supported.
+    /// Any other name needs a delegation, which the driver has looked up for that name.
     /// </summary>
     public static bool MayActAs(string authorizationIdentity, string user, SaslIdentity identity) =>
-        authorizationIdentity.Length == 0
+        authorizationIdentity.Length == 0 || identity.Delegation is not null
         || string.Equals(authorizationIdentity, user, StringComparison.OrdinalIgnoreCase)
         || DomainName.FoldAddress(authorizationIdentity) == DomainName.FoldAddress(identity.Address);
 }

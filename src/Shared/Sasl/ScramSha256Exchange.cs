@@ -77,7 +77,7 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
         }
 
         _first = first;
-        return new SaslStep.FindKeys(first.User);
+        return new SaslStep.FindKeys(first.User) { AuthorizationIdentity = first.AuthorizationIdentity };
     }
 
     /// <summary>

@@ -27,6 +27,7 @@ internal sealed class SmtpAnnouncements
         _ehlo = [.. _mechanisms.Select((names, channel) => RenderEhlo(options, names, (SaslChannel)channel))];
         _supported = options.SaslSupportedText.Distinct(StringComparer.Ordinal).ToFrozenDictionary(
             x => x, x => new SmtpEffect.Reply(new SmtpReply(334, null, x + " supported")), StringComparer.Ordinal);
+        OffersTokens = TokenExchange.IsAmong(options.AuthMechanisms);
         Greeting = new(new SmtpReply(220, null, $"{options.HostName} {options.Banner ?? "ESMTP MailCluster"}"));
         Helo = new(new SmtpReply(250, null, options.HostName));
         Help = new(new SmtpReply(214, "2.0.0", "Commands:", string.Join(' ', SmtpCommandTable.Verbs)));
@@ -47,6 +48,8 @@ internal sealed class SmtpAnnouncements
         RenderEhlo(options, _mechanisms[(int)channel], channel, "XCLIENT ADDR");
 
     public bool Offers(string mechanism, SaslChannel channel) => _mechanisms[(int)channel].Contains(mechanism);
+
+    public bool OffersTokens { get; }
 
     public bool OffersAny => _mechanisms[(int)SaslChannel.BoundTls].Length > 0;
 

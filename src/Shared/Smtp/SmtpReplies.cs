@@ -61,6 +61,10 @@ internal static class SmtpReplies
     public static readonly SmtpEffect.Reply MailboxFullForGood = Of(552, "5.2.2", "Mailbox full");
     public static readonly SmtpEffect.Reply RelayDenied = Of(550, "5.7.1", "Unable to relay");
     internal static readonly SmtpEffect.Reply SendingOff = Of(550, "5.7.1", "Sending is turned off for this account");
+    internal static readonly SmtpReply MembersOnly =
+        Of(550, "5.7.2", "This group accepts mail only from its members, after a login").Value;
+    internal static readonly SmtpReply TenantOnly =
+        Of(550, "5.7.2", "This group accepts mail only from its own organization, after a login").Value;
     public static readonly SmtpEffect.Reply ForeignSender =
         Of(550, "5.7.1", "This sender address is not one of yours");
     public static readonly SmtpEffect.Reply StoreUnavailable =
@@ -136,6 +140,8 @@ internal static class SmtpReplies
         ConnectionEndReason.NotAllowed => UserNotAllowed,
         ConnectionEndReason.AccountDisabled => Of(421, "4.7.0", "The account is suspended or has been removed"),
         ConnectionEndReason.LoginRevoked => Of(421, "4.7.0", "The login is no longer valid"),
+        ConnectionEndReason.AccessWithdrawn => Of(421, "4.7.0", "Access to the mailbox was withdrawn"),
+        ConnectionEndReason.AccessUnchecked => Of(421, "4.3.0", "Access to the mailbox cannot be checked now"),
         ConnectionEndReason.EndedByAdministrator => Of(421, "4.7.0", "The session was ended by an administrator"),
         _ => null,
     };

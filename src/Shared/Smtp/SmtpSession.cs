@@ -34,7 +34,8 @@ public sealed class SmtpSession
     };
 
     /// <summary>The maximum length of the next line, including CRLF.</summary>
-    public int LineOctetsMax => State == SmtpStates.Sasl ? SaslLineOctetsMax : CommandLineOctetsMax;
+    public int LineOctetsMax => _context is { User: null, Options.Announcements.OffersTokens: true }
+        ? TokenExchange.LineBytesMax : State == SmtpStates.Sasl ? SaslLineOctetsMax : CommandLineOctetsMax;
 
     /// <summary>The current state. Exactly one flag is set.</summary>
     public SmtpStates State => _context.State;
@@ -133,6 +134,12 @@ public sealed class SmtpSession
     {
         if (!Accepts(SmtpExpects.Line))
         {
+            return;
+        }
+
+        if (State != SmtpStates.Sasl && line.Length + 2 > CommandLineOctetsMax && !TokenExchange.IsAuthCommand(line))
+        {
+            LineFault(Wire.LineFault.TooLong, now, effects);
             return;
         }
 

@@ -22,6 +22,7 @@ internal sealed class BackupReader : IAsyncDisposable
 
     private const string ListAliases =
         "SELECT l.local_part, t.target FROM (SELECT folded, local_part FROM alias x WHERE domain = $1 AND folded > $2 "
+        + "AND EXISTS (SELECT 1 FROM alias_target y WHERE y.domain = $1 AND y.folded = x.folded) "
         + "AND NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = $1 AND a.folded = x.folded) ORDER BY folded "
         + "LIMIT $3) l JOIN alias_target t ON t.domain = $1 AND t.folded = l.folded ORDER BY l.folded, t.position";
 

@@ -48,6 +48,15 @@ internal sealed class DirectoryRestore(
     private const string ListHiddenAliases =
         "SELECT l.local_part FROM account a JOIN alias l ON l.domain = a.domain WHERE a.id = $1 AND a.domain < 0";
 
+    /// <summary>Bounds the memory of <see cref="_postponed"/> to about 200 MB.</summary>
+    private const int PostponedRowsMax = 500_000;
+
+    /// <summary>The settings that name other users, until all users of a new tenant are there.</summary>
+    private readonly List<(SettingsOwner Owner, SavedSettings Settings)> _postponed = [];
+
+    private int _postponedRows;
+    private bool _isTenantNew;
+
     /// <summary>The users that a dry run would have added so far.</summary>
     private long _plannedUsers;
 
@@ -106,6 +115,12 @@ internal sealed class DirectoryRestore(
     /// <summary>Adds the domain, and its tenant, if it is missing.</summary>
     public Task<Placed<DomainRecord>> PlaceAsync(SavedDomain domain, CancellationToken cancellationToken)
     {
+        // The restore of one mailbox adds no aliases, and the address of a group is one.
+        if (start.Mailbox is not null)
+        {
+            _ = domain.Settings.Remove("group_address");
+        }
+
         _ = domain.Settings.Remove(AliasTable, out var rows);
         _aliasRows = rows?.ToLookup(static row => row.GetValueOrDefault("folded"));
         return ChangeAsync(
@@ -143,6 +158,38 @@ internal sealed class DirectoryRestore(
             },
             names => new ChangeNotice(names.Length > 0 ? domain.Name : null), cancellationToken);
 
+    /// <summary>Writes the settings that had to wait for all users. Returns those that were left out.</summary>
+    public async Task<List<SettingNote>> FinishAsync(CancellationToken cancellationToken)
+    {
+        List<SettingNote> problems = [];
+        foreach (var (owner, settings) in _postponed)
+        {
+            var notes = await ChangeAsync(
+                session => WriteAsync(session, owner, settings), _ => new ChangeNotice(owner.Name.Split('@')[^1]),
+                cancellationToken).ConfigureAwait(false);
+            problems.AddRange(notes.Where(static note => note.Problem is not null));
+        }
+
+        return problems;
+    }
+
+    /// <summary>Takes the rows that name other users out of the settings, for <see cref="FinishAsync"/>.</summary>
+    private List<SettingNote> Postpone(SettingsOwner owner, SavedSettings settings)
+    {
+        List<SettingNote> notes = [];
+        foreach (var copied in CopiedTable.Of(owner.Kind).Where(copied => _isTenantNew && copied.Table.NamesUsers))
+        {
+            if (settings.TryGetValue(copied.Table.Name, out var rows)
+                && (_postponedRows += rows.Count) <= PostponedRowsMax && settings.Remove(copied.Table.Name))
+            {
+                _postponed.Add((owner, new() { [copied.Table.Name] = rows }));
+                notes.Add(new(owner.Name, copied.Feature, null));
+            }
+        }
+
+        return notes;
+    }
+
     private Task<T> ChangeAsync<T>(
         Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
         options.IsDryRun
@@ -152,7 +199,7 @@ internal sealed class DirectoryRestore(
     private ValueTask<SettingNote[]> WriteAsync(ISqlSession session, SettingsOwner owner, SavedSettings settings)
     {
         settings.Decrypt(owner.Kind, options.Secrets);
-        return new SettingsWriter(session, owner, options).WriteAsync(settings);
+        return new SettingsWriter(session, owner, options with { IsTenantNew = _isTenantNew }).WriteAsync(settings);
     }
 
     private async ValueTask InsertAsync(ISqlSession session, DomainRecord domain, SavedAlias[] aliases)
@@ -226,6 +273,7 @@ internal sealed class DirectoryRestore(
                 .ConfigureAwait(false);
         }
 
+        _isTenantNew = true;
         var paused = PauseSync(saved);
         var notes = await WriteAsync(session, new(OwnerKind.Tenant, id, saved.Name), saved.Settings)
             .ConfigureAwait(false);
@@ -336,7 +384,9 @@ internal sealed class DirectoryRestore(
 
         var added = options.IsDryRun ? SettingsOwner.Absent
             : await InsertAsync(session, domain, user, found).ConfigureAwait(false);
-        var notes = await WriteAsync(session, new(OwnerKind.User, added, address), user.Settings).ConfigureAwait(false);
-        return new(new(new(added), address), IsNew: true) { Notes = notes };
+        var owner = new SettingsOwner(OwnerKind.User, added, address);
+        var postponed = Postpone(owner, user.Settings);
+        var notes = await WriteAsync(session, owner, user.Settings).ConfigureAwait(false);
+        return new(new(new(added), address), IsNew: true) { Notes = [.. notes, .. postponed] };
     }
 }

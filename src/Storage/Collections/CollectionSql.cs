@@ -116,7 +116,7 @@ internal static class CollectionSql
         ? ImmutableDictionary<string, string>.Empty
         : JsonSerializer.Deserialize(text, PropertiesJson.Default.ImmutableDictionaryStringString)!;
 
-    private static string Text(ImmutableDictionary<string, string> properties) => properties.IsEmpty
+    public static string Text(ImmutableDictionary<string, string> properties) => properties.IsEmpty
         ? ""
         : JsonSerializer.Serialize(properties, PropertiesJson.Default.ImmutableDictionaryStringString);
 }

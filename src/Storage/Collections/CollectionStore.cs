@@ -180,6 +180,17 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
             },
             cancellationToken);
 
+    public static Collection ReadCollection(MailboxId mailbox, ISqlRow row) =>
+        new(mailbox, row.Number(0), (CollectionKind)row.Number(1), row.Text(2))
+        {
+            Version = row.Number(3),
+            Floor = row.Number(4),
+            Items = (int)row.Number(5),
+            Octets = row.Number(6),
+            Tombstones = (int)row.Number(7),
+            Properties = CollectionSql.Properties(row.Text(8)),
+        };
+
     private static async ValueTask<ImmutableArray<Collection>> ListAsync(ISqlSession session, MailboxId mailbox) =>
         await session.ListAsync(Collections + "ORDER BY id", row => ReadCollection(mailbox, row), mailbox.Value)
             .ConfigureAwait(false) is { Length: > (int)Collection.InboxId } stored
@@ -210,17 +221,6 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
             yield return [.. names];
         }
     }
-
-    private static Collection ReadCollection(MailboxId mailbox, ISqlRow row) =>
-        new(mailbox, row.Number(0), (CollectionKind)row.Number(1), row.Text(2))
-        {
-            Version = row.Number(3),
-            Floor = row.Number(4),
-            Items = (int)row.Number(5),
-            Octets = row.Number(6),
-            Tombstones = (int)row.Number(7),
-            Properties = CollectionSql.Properties(row.Text(8)),
-        };
 
     private static CollectionItem ReadItem(ISqlRow row) => new(
         row.Number(0), row.Text(1), row.Number(2),

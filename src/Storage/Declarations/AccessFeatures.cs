@@ -25,7 +25,7 @@ internal static class AccessFeatures
                 Authority.Trusted,
                 [
                     Generated("id", AdministratorStore.NewId), Text("folded").Key(), Text("name"), TenantRole(),
-                    .. ScramKeys(), Time("created"),
+                    .. ScramKeys(), Time("created"), Text("provider_subject").OrNull(),
                 ]) with { RowsMax = AdministratorStore.PerTenantMax })
         {
             References = [UserReferences.Administrators],
@@ -62,6 +62,21 @@ internal static class AccessFeatures
         new(
             "second factor requirement",
             OwnRow(OwnerKind.Tenant, Authority.Host, Number("requires_second_factor", 0, 2).Or(0))),
+        new(
+            "single sign-on",
+            OfTenant("login_provider").Copied(
+                Authority.Trusted, Text("issuer"), Text("client_id"), Encrypted(SecretColumns.ProviderSecret).OrNull(),
+                Text("audience").OrNull(), Text("mail_client_id").OrNull(), Text("mail_scope").OrNull(),
+                Text("address_claim").OrNull(), Text("subject_claim"), Flag("is_required").Or(0)),
+            OwnRow(OwnerKind.User, Authority.Trusted, Text("provider_subject").OrNull()))
+        {
+            References = [DomainReferences.ProviderLinks],
+        },
+        new(
+            "SCIM attributes",
+            OwnRow(
+                OwnerKind.User, Authority.Tenant, Text("external_id").OrNull(), Text("given_name").OrNull(),
+                Text("family_name").OrNull())),
         new(
             "logins",
             OfUser("recent_login", "protocol", owner: "account").LeftOut("they record the use of this server"),

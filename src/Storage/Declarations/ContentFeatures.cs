@@ -13,6 +13,7 @@ internal static class ContentFeatures
     private const string Collections = "collections/";
     private const string Rebuilt = "the index is built again from the messages";
     private const string SyncState = "clients synchronize again";
+    private const string ReaderSettings = "they belong to URLs that exist only on this server";
 
     /// <summary>A segment is deleted after its parts, so that none is left behind.</summary>
     public static readonly Feature TextIndex = new(
@@ -78,6 +79,14 @@ internal static class ContentFeatures
         {
             References = [UserReferences.Meetings],
         },
+        new(
+            "readers' settings for shared calendars and address books",
+            OfUser("collection_view", "mailbox", owner: "account").Transient(ReaderSettings),
+            OfUser("collection_view", "collection").Transient(ReaderSettings)),
+        new(
+            "tenant address book",
+            OwnRow(OwnerKind.Tenant, Authority.Tenant, Flag("address_book").Or(1)),
+            new DeclaredTable("tenant_book_change", OwnerKind.Tenant, "tenant", "version").Transient(SyncState)),
         new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it"))
         {
             References = [QueueReferences.Outbound],

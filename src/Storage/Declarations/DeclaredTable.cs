@@ -1,3 +1,5 @@
+using MailCluster.Storage.Transfers;
+
 namespace MailCluster.Storage.Declarations;
 
 internal enum OwnerKind
@@ -79,6 +81,21 @@ internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerC
 
     /// <summary>If set, a restore leaves the rows out for this reason, although an export has them.</summary>
     public string? NotRestoredBecause { get; init; }
+
+    /// <summary>A restore that brings back the tenant itself ignores <see cref="NotRestoredBecause"/>.</summary>
+    public bool IsRestoredWithTenant { get; init; }
+
+    /// <summary>Like <see cref="FindObstacle"/>, for a row that may conflict with its owner's other data.</summary>
+    public Func<ISqlSession, SettingsOwner, SavedRow, ValueTask<string?>>? FindConflict { get; init; }
+
+    /// <summary>
+    /// Selects the rows that name a group or all users of the tenant. In a tenant with other domains than those of the
+    /// export, the same name stands for other people.
+    /// </summary>
+    public Func<SavedRow, bool>? NamesTenant { get; init; }
+
+    /// <summary>The rows name other users, so a restore writes them after all users.</summary>
+    public bool NamesUsers { get; init; }
 
     public static DeclaredTable OfUser(string name, string? key, string owner = "mailbox") =>
         new(name, OwnerKind.User, owner, key);

@@ -12,8 +12,8 @@ internal static class Features
     /// </remarks>
     public static readonly IReadOnlyList<Feature> All =
     [
-        .. ContentFeatures.All, .. DirectoryFeatures.All, .. AccessFeatures.All, .. PolicyFeatures.All,
-        ContentFeatures.Folders,
+        .. ContentFeatures.All, .. SharingFeatures.All, .. DirectoryFeatures.All, .. AccessFeatures.All,
+        .. PolicyFeatures.All, ContentFeatures.Folders,
     ];
 
     /// <summary>The tables and views, of either engine, that belong to no user, domain or tenant.</summary>
@@ -33,10 +33,10 @@ internal static class Features
 
         // The host's keys and settings.
         "data_key", "wrapped_data_key", "master_key_holder", "console_key", "acme_account", "acme_order",
-        "acme_challenge", "source_address", "destination_sending", "password_rule",
+        "acme_challenge", "source_address", "destination_sending", "password_rule", "junk_model",
 
         // These describe remote servers.
-        "domain_trouble", "sts_policy", "greylist",
+        "domain_trouble", "sts_policy", "greylist", "report_count", "report_refusal",
     ];
 
     public static IEnumerable<DeclaredTable> Tables => All.SelectMany(static feature => feature.Tables);

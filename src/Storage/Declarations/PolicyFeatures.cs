@@ -11,6 +11,7 @@ internal static class PolicyFeatures
 {
     private const string Scripts = "sieve/";
     private const string Expires = "the entries expire";
+    private const string LearnedAgain = "the filters learn it again";
 
     public static readonly Feature[] All =
     [
@@ -50,8 +51,26 @@ internal static class PolicyFeatures
         new("subjects in the trace", OfTenant("tenant_trace").Copied(Authority.Tenant)),
         new(
             "quarantine",
+            OfUser("quarantine_digest", "mailbox").Transient("it only prevents a second digest"),
             OfTenant("tenant_quarantine").Copied(
-                Authority.Tenant, Number("keep_for", 1, 90 * TimeSpan.MillisecondsPerDay))),
+                Authority.Tenant, Number("keep_for", 1, 90 * TimeSpan.MillisecondsPerDay), Flag("for_users").Or(0),
+                Flag("has_digest").Or(0))),
+        new(
+            "reports and complaints",
+            OfDomain("report_row", "report").Transient(Expires),
+            OfDomain("received_report", "id").Transient(Expires),
+            OfUser("complaint", "body", owner: "account").Transient(Expires),
+            OfUser("complaint_hold", "account", owner: "account").Transient("it follows from this host's complaints")),
+        new(
+            "webhooks",
+            new DeclaredTable("webhook", OwnerKind.Tenant, "tenant", "id")
+                .LeftOut("a copy of the tenant must not send events; add them again"),
+            new DeclaredTable("webhook_event", OwnerKind.Tenant, "tenant", "id").Transient(Expires)),
+        new(
+            "junk learning",
+            OfUser("junk_lesson", "body").Transient(LearnedAgain),
+            OfUser("correspondent", "hash").Transient(LearnedAgain),
+            OfTenant("tenant_junk_opt_out").Copied(Authority.Tenant)),
         new(
             "sending settings",
             OfUser("sent_recipients", "hour", owner: "account").Transient(Expires),

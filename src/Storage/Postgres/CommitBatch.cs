@@ -105,7 +105,6 @@ internal sealed class CommitBatch
                 StoreOperation.MarkSpooled marked => _spool.Mark(marked),
                 StoreOperation.CountSent sent => _spool.Count(sent),
                 StoreOperation.NoteTrouble or StoreOperation.ClearTrouble => Add(operations[index]),
-                StoreOperation.RecordAudit or StoreOperation.RecordSieveMarks => Add(operations[index]),
                 StoreOperation.SetFlags set => Add(set, set.Mailbox.Value),
                 StoreOperation.SetMoreKeywords set => Add(set, set.Mailbox.Value),
                 StoreOperation.InsertFolder insert => Add(insert, insert.Mailbox.Value),
@@ -121,6 +120,7 @@ internal sealed class CommitBatch
                 StoreOperation.HideCopy hide => Add(hide, hide.Mailbox.Value),
                 StoreOperation.WriteCollections write => Add(write, write.Mailbox.Value),
                 StoreOperation.EndCopy end => Add(end, end.Mailbox.Value),
+                var other when PortableWrites.Includes(other) => Add(other),
                 _ => throw new UnreachableException(),
             };
             if (refusal is not null)

@@ -147,9 +147,7 @@ internal sealed class CommitStatements : IDisposable
 
         foreach (var (sql, values) in FolderSql.Of(_columns.Others, _isKept, () => now)
             .Concat(_columns.Others.SelectMany(BackoffSql.Of))
-            .Concat(_columns.Others.SelectMany(SieveDeliveryStore.StatementsOf))
-            .Concat(_columns.Others.OfType<Actors.Storage.StoreOperation.RecordAudit>()
-                .Select(static audit => (AuditSql.Insert, AuditSql.Values(audit.Entry, audit.Now)))))
+            .Concat(_columns.Others.SelectMany(PortableWrites.StatementsOf)))
         {
             commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }

@@ -34,8 +34,8 @@ public sealed record PostgresStoreOptions
     public int BatchUnitsMax { get; init; } = 1_024;
 
     /// <summary>
-    /// How long the database may stay silent, while connecting or during a reply, before it counts as unavailable. It
-    /// must be shorter than a node's lease.
+    /// How long the database may stay silent, while connecting or during a reply, before it counts as unavailable.
+    /// A node derives it from its lease.
     /// </summary>
     public TimeSpan Silence { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -65,4 +65,11 @@ public sealed record PostgresStoreOptions
     /// Tombstones (records of expunged UIDs) kept per mailbox. At twice this number, the older half is deleted.
     /// </summary>
     public int TombstonesPerMailbox { get; init; } = 10_000;
+
+    /// <summary>
+    /// Returns <see cref="Silence"/> for a lease. An operator who lengthens the lease expects longer pauses of the node
+    /// or the database. A stop can take three times as long if the database hangs, which sets the upper limit.
+    /// </summary>
+    internal static TimeSpan SilenceFor(TimeSpan lease) =>
+        TimeSpan.FromSeconds(Math.Clamp(Math.Floor(lease.TotalSeconds * 0.8), 2, 15));
 }

@@ -26,6 +26,8 @@ internal static class DomainReferences
 
     public static readonly AddressUse DirectoryEntries = new(FindEntriesAsync);
 
+    public static readonly AddressUse ProviderLinks = new(FindProviderLinksAsync);
+
     public static readonly AddressUse Relay = new(FindRelayAsync);
 
     public static readonly AddressUse Keys = new(FindKeysAsync);
@@ -134,6 +136,19 @@ internal static class DomainReferences
             ReferenceKind kind = new("limit", "Inherited limits", $"The new {table} has other values. Compare them.");
             report.Add(kind, one.Storage == other.Storage ? [] : ["storage quota"]);
             report.Add(kind, one.Retention == other.Retention ? [] : ["retention"]);
+        }
+    }
+
+    private static async ValueTask FindProviderLinksAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (scan.Change.IsMove)
+        {
+            report.Add(
+                new("sso", "Users of the login provider", "They are unlinked from it, and may need a password."),
+                await scan.TextsAsync(
+                    "SELECT local_part || '@' || $2 FROM account WHERE domain = $1 "
+                    + "AND (provider_subject IS NOT NULL OR external_id IS NOT NULL)", scan.Domain,
+                    scan.Change.Domain.Name).ConfigureAwait(false));
         }
     }
 }

@@ -78,9 +78,12 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     private static async ValueTask SetTenantAsync(ISqlSession session, long[] ids, TenantId tenant, long ofAccount)
     {
         // The triggers of the first statement move the usage, and lock the rows in the order in which commits do.
-        // A user who changes tenants no longer belongs to the old tenant's LDAP directory.
+        // A user who changes tenants leaves the old tenant's directory and login provider, and is no master user.
         _ = await session.RunAsync(
             "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END, "
+            + "provider_subject = CASE WHEN tenant = $2 THEN provider_subject END, "
+            + "external_id = CASE WHEN tenant = $2 THEN external_id END, "
+            + "is_master = CASE WHEN tenant = $2 THEN is_master ELSE 0 END, "
             + "directory_suspended = CASE WHEN tenant = $2 THEN directory_suspended ELSE 0 END WHERE id = ANY ($1)",
             ids, ofAccount).ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE mailbox SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)

@@ -115,7 +115,8 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
         var isFree = await session.FindAccountAsync(localPart, domain.Name).ConfigureAwait(false) is { } holder
             ? holder.Id == user.Id
             : await session.FindAliasAsync(localPart, domain.Name).ConfigureAwait(false) is not { } alias
-                || alias.Targets.All(target => DomainName.FoldAddress(target) == DomainName.FoldAddress(user.Address));
+                || (alias.Group is null && alias.Targets.All(
+                    target => DomainName.FoldAddress(target) == DomainName.FoldAddress(user.Address)));
         return isFree ? DirectoryChange.Done : DirectoryChange.AlreadyExists;
     }
 

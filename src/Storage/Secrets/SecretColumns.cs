@@ -95,6 +95,27 @@ internal static class SecretColumns
         AfterDiscard = "Their owners must publish the calendars again, and give subscribers the new URLs.",
     };
 
+    public static readonly SecretColumn WebhookSecret = new("webhook", "secret", "webhook secrets")
+    {
+        NumberKeys = ["id"],
+        AfterDiscard = "Their webhooks are removed, and must be added again.",
+    };
+
+    public static readonly SecretColumn OldWebhookSecret = new("webhook", "old_secret", "replaced webhook secrets")
+    {
+        NumberKeys = ["id"],
+        DiscardBySetting = "old_secret = NULL",
+        AfterDiscard = "Only the new secrets sign.",
+    };
+
+    public static readonly SecretColumn ProviderSecret =
+        new("login_provider", "client_secret", "client secrets of login providers")
+        {
+            NumberKeys = ["tenant"],
+            DiscardBySetting = "client_secret = NULL",
+            AfterDiscard = "Single sign-on fails until \"mailcluster sso set\" has stored the secret again.",
+        };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
@@ -106,5 +127,8 @@ internal static class SecretColumns
         DirectoryPassword,
         DirectoryClientKey,
         CalendarUrl,
+        WebhookSecret,
+        OldWebhookSecret,
+        ProviderSecret,
     ];
 }

@@ -49,10 +49,14 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
     }
 
     /// <summary>Rewrites a statement of <see cref="ISqlSession"/> for SQLite, where $1 would be a name.</summary>
-    public static string Translate(string sql) =>
+    public static string Translate(string sql) => ParameterMark().Replace(
         AnyOfArray().Replace(sql, "IN (SELECT value FROM json_each($1))")
             .Replace(" SKIP LOCKED", "", StringComparison.Ordinal)
-            .Replace(" FOR UPDATE", "", StringComparison.Ordinal).Replace('$', '?');
+            .Replace(" FOR UPDATE", "", StringComparison.Ordinal),
+        "?");
+
+    [GeneratedRegex(@"\$(?=\d)")]
+    private static partial Regex ParameterMark();
 
     [GeneratedRegex(@"= ANY \((\$\d+)\)")]
     private static partial Regex AnyOfArray();

@@ -114,9 +114,8 @@ internal sealed class UnitWriter(
                 StoreOperation.MarkSpooled marked => _outbound.Mark(marked),
                 StoreOperation.NoteTrouble noted => _outbound.Note(noted.Trouble),
                 StoreOperation.ClearTrouble cleared => _outbound.Clear(cleared.Domain),
-                StoreOperation.RecordSieveMarks marks => Record(marks),
                 StoreOperation.CountSent sent => _outbound.Count(sent),
-                StoreOperation.RecordAudit audit => Record(audit),
+                var other when PortableWrites.Includes(other) => RunPortable(other),
                 _ => throw new UnreachableException(),
             };
             if (refusal is not null)
@@ -136,16 +135,9 @@ internal sealed class UnitWriter(
         return there;
     }
 
-    private string? Record(StoreOperation.RecordAudit audit)
+    private string? RunPortable(StoreOperation operation)
     {
-        _ = SqliteSqlEngine.Completed(
-            new SqliteQueries(database).RunAsync(AuditSql.Insert, AuditSql.Values(audit.Entry, audit.Now)));
-        return null;
-    }
-
-    private string? Record(StoreOperation.RecordSieveMarks marks)
-    {
-        foreach (var (sql, values) in SieveDeliveryStore.StatementsOf(marks))
+        foreach (var (sql, values) in PortableWrites.StatementsOf(operation))
         {
             _ = SqliteSqlEngine.Completed(new SqliteQueries(database).RunAsync(sql, values));
         }

@@ -12,6 +12,12 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
     /// <summary>A week of 30 nodes. Beyond it, the oldest hours are left out.</summary>
     private const long RowsMax = 5040;
 
+    /// <summary>
+    /// Joins the protocol and <see cref="RecentLogin.Person"/> in the column "protocol". The person must be part of the
+    /// key, and nodes of the previous release name the key's columns when they write.
+    /// </summary>
+    private const string By = " by ";
+
     private const string Columns = "hour, run, written, queue_peak, queue_last, events, reasons, connections, refusals";
 
     private const string Write =
@@ -26,7 +32,8 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
 
     private const string SetLastLogins =
         "INSERT INTO last_login (account, at) SELECT r.account, max(r.at) FROM recent_login r "
-        + "JOIN account a ON a.id = r.account WHERE r.account = ANY ($1) GROUP BY r.account ORDER BY r.account "
+        + "JOIN account a ON a.id = r.account WHERE r.account = ANY ($1) "
+        + $"AND r.protocol NOT LIKE '%{By}%' GROUP BY r.account ORDER BY r.account "
         + "ON CONFLICT (account) DO UPDATE SET at = excluded.at WHERE excluded.at > last_login.at";
 
     /// <summary>Deletes more rows than one write adds, so that expired rows cannot pile up.</summary>
@@ -68,7 +75,7 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
                     "recent_login",
                     [
                         new("account", accounts),
-                        new("protocol", logins.Select(static login => login.Protocol).ToArray()),
+                        new("protocol", logins.Select(ProtocolOf).ToArray()),
                         new("source", logins.Select(static login => login.Source).ToArray()),
                         new("at", logins.Select(static login => login.Time.ToUnixTimeMilliseconds()).ToArray()),
                     ],
@@ -86,9 +93,14 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
         engine.ReadAsync(
             session => session.ListAsync(
                 "SELECT protocol, source, at FROM recent_login WHERE account = $1 AND at >= $2 ORDER BY at DESC",
-                row => new RecentLogin(account, row.Text(0), row.Text(1), row.Time(2)),
+                row => row.Text(0).Split(By, 2) is [var protocol, var person]
+                    ? new RecentLogin(account, protocol, row.Text(1), row.Time(2)) { Person = person }
+                    : new RecentLogin(account, row.Text(0), row.Text(1), row.Time(2)),
                 account.Value, since.ToUnixTimeMilliseconds()),
             cancellationToken);
+
+    private static string ProtocolOf(RecentLogin login) =>
+        login.Person is null ? login.Protocol : login.Protocol + By + login.Person;
 
     private static string Lines(ImmutableArray<NamedCount> counts) => string.Join(
         '\n', counts.Select(static one => string.Create(CultureInfo.InvariantCulture, $"{one.Name}\t{one.Count}")));

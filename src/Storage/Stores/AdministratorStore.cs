@@ -18,6 +18,9 @@ internal sealed record AdministratorRow(
     public bool TenantRequiresSecondFactor { get; init; }
 
     public bool HasSecondFactor { get; init; }
+
+    /// <inheritdoc cref="AccountRecord.ProviderSubject"/>
+    public string? ProviderSubject { get; init; }
 }
 
 /// <summary>Stores the people who log in to the console without a mailbox. Nothing is cached.</summary>
@@ -29,7 +32,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     private const string Rows =
         "SELECT a.id, a.name, a.tenant, a.role, a.salt, a.iterations, a.stored_key, a.server_key, a.created, t.name, "
         + "CAST(coalesce(t.is_suspended, a.tenant) AS bigint), coalesce(t.requires_second_factor, 0), "
-        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id) "
+        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id), a.provider_subject "
         + "FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant WHERE ";
 
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
@@ -97,5 +100,6 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         IsTenantSuspended = row.Number(10) != 0,
         TenantRequiresSecondFactor = row.Number(11) != 0,
         HasSecondFactor = row.Number(12) != 0,
+        ProviderSubject = row.TextOrNull(13),
     };
 }

@@ -1,15 +1,12 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>
-/// Stores the entries of IMAP METADATA. Any node reads and writes them, and triggers make them follow their folder. A
-/// folder of null stands for the user's server entries.
-/// </summary>
-/// <remarks>The methods throw <see cref="Actors.Storage.StoreUnavailableException"/>.</remarks>
-internal sealed class AnnotationStore(ISqlEngine engine)
+/// <summary>Any node reads and writes the entries, and triggers make them follow their folder.</summary>
+internal sealed class AnnotationStore(ISqlEngine engine) : IAnnotationStore
 {
     private const string Sizes = "SELECT folder, name, length(value) FROM annotation WHERE mailbox = $1";
 
@@ -26,7 +23,6 @@ internal sealed class AnnotationStore(ISqlEngine engine)
             CancellationToken.None).ConfigureAwait(false)).OrderBy(static entry => entry.Name, StringComparer.Ordinal),
     ];
 
-    /// <returns>Done, LimitReached, or Conflict if the folder no longer exists.</returns>
     public async ValueTask<MailboxChanged?> WriteAsync(MailboxId mailbox, FolderRow? folder, Annotation[] entries) =>
         new(await engine.WriteAsync(
             session => WriteAsync(session, mailbox.Value, folder, entries), CancellationToken.None)

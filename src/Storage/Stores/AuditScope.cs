@@ -51,9 +51,9 @@ internal sealed class AuditScope : AuditEntry, IDisposable
         }
 
         _isOver = true;
-        foreach (var entry in _entries)
+        foreach (var (sql, values) in _entries.SelectMany(entry => AuditSql.StatementsOf(entry, now)))
         {
-            _ = await session.RunAsync(AuditSql.Insert, AuditSql.Values(entry, now)).ConfigureAwait(false);
+            _ = await session.RunAsync(sql, values).ConfigureAwait(false);
         }
 
         return true;

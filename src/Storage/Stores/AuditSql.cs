@@ -1,18 +1,25 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Webhooks;
+using MailCluster.Storage.Stores.Webhooks;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Writes an audit entry. Both engines and their store writers use the same statement.</summary>
 internal static class AuditSql
 {
-    public const string Insert =
+    private const string Insert =
         "INSERT INTO audit (at, actor, role, source, action, account, target, changes, tenant, tenant_name) "
         + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, coalesce((SELECT id FROM tenant WHERE folded = $10), $9), "
         + "(SELECT name FROM tenant WHERE id = $9 OR folded = $10 LIMIT 1))";
 
-    public static object[] Values(AuditEntry entry, DateTimeOffset now) =>
+    /// <summary>Returns the insert of the entry, followed by that of its webhook event, if it has one.</summary>
+    public static (string Sql, object[] Values)[] StatementsOf(AuditEntry entry, DateTimeOffset now) =>
+        WebhookEvent.Of(entry, now) is { } change
+            ? [(Insert, Values(entry, now)), WebhookQueue.StatementOf(change)] : [(Insert, Values(entry, now))];
+
+    private static object[] Values(AuditEntry entry, DateTimeOffset now) =>
     [
         now.ToUnixTimeMilliseconds(), SpoolText.Storable(entry.Actor.Name)!, (long)entry.Actor.Role,
         entry.Actor.Source, entry.Action, entry.Account?.Value ?? 0, SpoolText.Storable(entry.Target)!,

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -25,12 +26,15 @@ internal static class DirectoryReads
         + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant), "
         + "a.directory_no_login, a.display_name, a.must_change_password, a.contained, "
         + "a.switches_off | (t.switches_off & (~a.switches_on)), "
-        + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id) "
+        + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id), a.is_shared, a.is_master, a.copies_sent, "
+        + "a.provider_subject, (SELECT p.is_required FROM login_provider p WHERE p.tenant = a.tenant) "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
     private const string AliasesStart =
-        "SELECT l.domain, l.local_part, l.name, t.target FROM (SELECT l.domain, l.folded, l.local_part, d.name "
+        "SELECT l.domain, l.local_part, l.name, t.target, l.user_group FROM (SELECT l.domain, l.folded, l.local_part, "
+        + "d.name, (SELECT a.user_group FROM group_address a WHERE a.domain = l.domain AND a.folded = l.folded) "
+        + "AS user_group "
         + "FROM domain d JOIN alias l ON l.domain = d.id WHERE d.folded = $1 AND ";
 
     private const string AliasesEnd =
@@ -120,7 +124,8 @@ internal static class DirectoryReads
     private static AccountRecord Account(ISqlRow row)
     {
         var directoryKey = row.IsNull(15) ? null : row.Text(15);
-        var isContained = row.Number(19) != 0;
+        var (isContained, isShared) = (row.Number(19) != 0, row.Number(22) != 0);
+        var requiresProvider = row.NumberOrNull(26) == 1;
 
         // An account with only app passwords has a salt but no keys.
         var keys = row.IsNull(7) || directoryKey is not null ? null
@@ -139,8 +144,13 @@ internal static class DirectoryReads
             TenantRequiresSecondFactor = row.Number(14) != 0,
             DirectoryKey = directoryKey,
             DisplayName = row.IsNull(17) ? null : PersonName.Clean(row.Text(17)),
-            MustChangePassword = directoryKey is null && row.Number(18) != 0,
-            HasNoLogin = isContained || (directoryKey is not null && row.Number(16) != 0),
+            MustChangePassword = directoryKey is null && !requiresProvider && row.Number(18) != 0,
+            ProviderSubject = row.TextOrNull(25),
+            RequiresProvider = requiresProvider,
+            IsShared = isShared,
+            IsMaster = row.Number(23) != 0,
+            CopiesSent = row.Number(24) != 0,
+            HasNoLogin = isContained || isShared || (directoryKey is not null && row.Number(16) != 0),
             IsContained = isContained,
             Move = (MoveState)(row.NumberOrNull(21) ?? 0),
             SwitchedOff = isContained ? UserSwitches.All : (UserSwitches)row.Number(20),
@@ -156,15 +166,19 @@ internal static class DirectoryReads
         var rows = await session.ListAsync(
             sql,
             static row => (
-                Alias: (Domain: row.Number(0), LocalPart: row.Text(1), DomainName: row.Text(2)),
+                Alias: (Domain: row.Number(0), LocalPart: row.Text(1), Name: row.Text(2), Group: row.NumberOrNull(4)),
                 Target: row.IsNull(3) ? null : row.Text(3)),
             values).ConfigureAwait(false);
-        return
-        [
-            .. rows.GroupBy(static row => row.Alias, static row => row.Target).Select(static alias => new AliasRecord(
-                new DomainId(alias.Key.Domain), alias.Key.LocalPart, alias.Key.DomainName,
-                [.. alias.OfType<string>()])),
-        ];
+        var aliases = ImmutableArray.CreateBuilder<AliasRecord>();
+        foreach (var targets in rows.GroupBy(static row => row.Alias, static row => row.Target))
+        {
+            var (domain, localPart, name, group) = targets.Key;
+            var alias = new AliasRecord(new DomainId(domain), localPart, name, [.. targets.OfType<string>()]);
+            aliases.Add(
+                group is { } id ? await GroupSql.WithGroupAsync(session, alias, id).ConfigureAwait(false) : alias);
+        }
+
+        return aliases.DrainToImmutable();
     }
 
     private static ImmutableArray<byte> Bytes(ISqlRow row, int column) =>

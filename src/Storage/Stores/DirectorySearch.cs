@@ -13,6 +13,8 @@ internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bo
 {
     public string? Name { get; init; }
 
+    public bool IsShared { get; init; }
+
     public DateTimeOffset? LastLogin { get; init; }
 
     public DateTimeOffset? InvitationExpires { get; init; }
@@ -75,7 +77,8 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 + $"LIMIT {query.Add((long)filter.Limit)} OFFSET {query.Add(selection.Offset)}";
         var sql = $"SELECT x.id, x.local_part, p.name, t.name, CAST({UserSelection.IsSuspended} AS integer), "
             + $"{UserSelection.Octets}, x.display_name, {UserSelection.LastLogin}, {UserSelection.InvitationExpiry}, "
-            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer), x.contained FROM ({page}) p "
+            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer), x.contained, x.is_shared "
+            + $"FROM ({page}) p "
             + "JOIN account x ON x.domain = p.domain AND x.folded = p.folded JOIN tenant t ON t.id = x.tenant "
             + $"ORDER BY {(selection.HasDefaultOrder ? "" : $"p.sort_key{direction}, ")}"
             + $"p.domain_folded{direction}, p.folded{direction}";
@@ -91,6 +94,7 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 HasSecondFactor = row.Number(9) != 0,
                 HasPassword = row.Number(10) == 0,
                 IsContained = row.Number(11) != 0,
+                IsShared = row.Number(12) != 0,
             },
             cancellationToken).ConfigureAwait(false);
     }

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -19,12 +20,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
 
     private const string ListUsers =
         "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended, directory_no_login, "
-        + "display_name FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
+        + "display_name, is_shared FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
 
     private const string ListAliases =
-        "SELECT l.local_part, l.from_directory, t.target, l.from_group "
+        "SELECT l.local_part, l.from_directory, t.target, l.from_group, (SELECT g.directory_key FROM group_address a "
+        + "JOIN user_group g ON g.id = a.user_group WHERE a.domain = $1 AND a.folded = l.folded) "
         + "FROM (SELECT folded, local_part, from_directory, from_group FROM alias "
-        + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3) l JOIN alias_target t ON t.domain = $1 "
+        + "WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3) l LEFT JOIN alias_target t ON t.domain = $1 "
         + "AND t.folded = l.folded ORDER BY l.folded, t.position";
 
     private const string Retarget =
@@ -39,7 +41,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     private const string Resume =
         Changed + "suspended = FALSE, directory_suspended = 0" + OfUser + " AND directory_suspended = 1";
 
-    private const string SetLogin = Changed + "directory_no_login = $3" + OfUser;
+    private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3, is_master = 0" + OfUser;
 
     private const string SetName = "UPDATE account SET display_name = $3, folded_name = $4" + OfUser;
 
@@ -64,7 +66,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             }
 
             batch.Add(step);
-            rows += 1 + step.Targets.Length + step.References.Length;
+            rows += 1 + step.Targets.Length + step.References.Length + (step.Group?.Members?.Count ?? 0);
         }
 
         if (batch.Count > 0)
@@ -88,7 +90,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                     ListUsers,
                     row => new StoredUser(
                         row.Number(0), new(domain, row.Text(1)), row.IsNull(2) ? null : row.Text(2),
-                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6)),
+                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6),
+                        row.Number(7) != 0),
                     domain.Id.Value, after, PageRows).ConfigureAwait(false);
                 users.AddRange(page);
                 after = page.Length < PageRows ? null : page[^1].Address.Name;
@@ -98,10 +101,14 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             {
                 var rows = await ListAsync(
                     ListAliases,
-                    static row => (Alias: (row.Text(0), row.Number(1) != 0, row.Number(3) != 0), Target: row.Text(2)),
+                    row => (
+                        Alias: new StoredAlias(
+                            new(domain, row.Text(0)), [], row.Number(1) != 0, row.Number(3) != 0,
+                            row.IsNull(4) ? null : row.Text(4)),
+                        Target: row.IsNull(2) ? null : row.Text(2)),
                     domain.Id.Value, after, BatchRows).ConfigureAwait(false);
-                aliases.AddRange(rows.GroupBy(static row => row.Alias, static row => row.Target).Select(alias =>
-                    new StoredAlias(new(domain, alias.Key.Item1), [.. alias], alias.Key.Item2, alias.Key.Item3)));
+                aliases.AddRange(rows.GroupBy(static row => row.Alias, static row => row.Target)
+                    .Select(static alias => alias.Key with { Targets = [.. alias.OfType<string>()] }));
                 after = rows.IsEmpty ? null : aliases[^1].Address.Name;
             }
         }
@@ -112,6 +119,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         {
             FormerNames = await engine.ReadAsync(session => FormerNames.ListAsync(session, tenant), cancellationToken)
                 .ConfigureAwait(false),
+            Groups = await SyncedGroups.ReadAsync(engine, tenant, cancellationToken).ConfigureAwait(false),
         };
 
         ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
@@ -228,6 +236,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 "UPDATE alias SET from_directory = 1, from_group = $3 WHERE domain = $1 AND folded = ANY ($2)",
                 domain.Id.Value, NamesOf(kind), kind.Key ? 1L : 0L).ConfigureAwait(false);
         }
+
+        await SyncedGroups.LinkAsync(session, domain.Tenant, steps).ConfigureAwait(false);
     }
 
     /// <summary>The steps list the targets to change. A search for them would make a mass rename quadratic.</summary>
@@ -290,6 +300,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         if (step.Action == SyncAction.SetLogin)
         {
             _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user).ConfigureAwait(false);
+            if (!step.HasNoLogin)
+            {
+                // The former members must not be back if the user becomes a shared mailbox again.
+                _ = await session.RunAsync("DELETE FROM share WHERE mailbox = $1 AND kind = 1", user)
+                    .ConfigureAwait(false);
+            }
+
             return await session.RunAsync(SetLogin, user, domain, step.HasNoLogin ? 1L : 0L).ConfigureAwait(false) > 0;
         }
 
@@ -317,7 +334,10 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         var done = new List<SyncStep>();
         foreach (var step in batch)
         {
-            if (await ChangeUserAsync(session, step).ConfigureAwait(false))
+            var writing = step.Group is not { } group ? ChangeUserAsync(session, step)
+                : step.Action == SyncAction.SetGroup ? SyncedGroups.SetAsync(session, domain.Tenant, group)
+                : SyncedGroups.RemoveAsync(session, group.Stored!);
+            if (await writing.ConfigureAwait(false))
             {
                 done.Add(step);
             }
@@ -344,8 +364,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         if (NamesOf(done.Where(static step => step.HasNoLogin)) is [_, ..] shared)
         {
             _ = await session.RunAsync(
-                "UPDATE account SET directory_no_login = 1 WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value,
-                shared).ConfigureAwait(false);
+                "UPDATE account SET directory_no_login = 1, is_shared = 1 WHERE domain = $1 AND folded = ANY ($2)",
+                domain.Id.Value, shared).ConfigureAwait(false);
         }
 
         return done;

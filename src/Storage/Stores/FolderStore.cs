@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -21,7 +22,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < $4";
 
     /// <summary>The columns that <see cref="ReadFolder"/> reads.</summary>
-    private const string FolderColumns =
+    internal const string FolderColumns =
         $"f.id, f.name, f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, "
         + $"coalesce(f.special_use, ''), f.recent_from, {VisibleFolder.Counts}";
 
@@ -42,16 +43,26 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private const string WithName =
         $") ORDER BY mailbox, name LIMIT 1) f {VisibleFolder.JoinCopy} WHERE f.mailbox = $1 AND";
 
+    /// <summary>The flags spare a user without grants the queries of sharing.</summary>
+    private const string Summary =
+        $"SELECT next_folder, (SELECT 1 FROM share s WHERE s.grantee IN {ShareSql.GranteesOfReader} AND s.kind <= 2 "
+        + "LIMIT 1), (SELECT 1 FROM share s WHERE s.mailbox = $1 AND s.kind = 2 LIMIT 1) FROM mailbox WHERE id = $1";
+
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
     public ValueTask<MailboxFolders?> ListAsync(
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
         engine.ReadAsync(async session =>
         {
-            var next = await session.ListAsync(
-                "SELECT next_folder FROM mailbox WHERE id = $1", static row => row.Number(0), mailbox.Value)
-                .ConfigureAwait(false);
-            if (next.IsEmpty)
+            var summary = await session.FindAsync(
+                Summary,
+                static row => new MailboxFolders([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
+                {
+                    HasShares = !row.IsNull(1),
+                    HasGrants = !row.IsNull(2),
+                },
+                mailbox.Value).ConfigureAwait(false);
+            if (summary is null)
             {
                 return null;
             }
@@ -61,7 +72,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
             var subscribed = await session.ListAsync(
                 "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
                 mailbox.Value).ConfigureAwait(false);
-            return new MailboxFolders(folders, subscribed, IsNew: next[0] == FolderId.Inbox.Value + 1);
+            return summary with { Folders = folders, Subscribed = subscribed };
         },
         cancellationToken);
 
@@ -189,7 +200,7 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
     private static async ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
         await session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value).ConfigureAwait(false);
 
-    private static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
+    internal static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
         new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
         new Uid((uint)row.Number(3)), new ModSeq(row.Number(4)), row.Text(5) is { Length: > 0 } use ? use : null,
         new Uid((uint)row.Number(6)))

@@ -57,6 +57,8 @@ internal static class SqlSessionExtensions
 
     public static long? NumberOrNull(this ISqlRow row, int column) => row.IsNull(column) ? null : row.Number(column);
 
+    public static string? TextOrNull(this ISqlRow row, int column) => row.IsNull(column) ? null : row.Text(column);
+
     public static DateTimeOffset Time(this ISqlRow row, int column) =>
         DateTimeOffset.FromUnixTimeMilliseconds(row.Number(column));
 }

@@ -15,12 +15,23 @@ internal sealed record QuarantineEntry(
 
     /// <summary>The present address of the mailbox, or null for a remote recipient.</summary>
     public string? Mailbox { get; init; }
+
+    /// <summary>False if only an administrator may release the message.</summary>
+    public bool UserReleases { get; init; }
 }
+
+/// <param name="ForUsers">Users see their own entries, and can release them.</param>
+/// <param name="HasDigest">Users get a daily list of their new entries.</param>
+internal sealed record QuarantineRule(TimeSpan KeepFor, bool ForUsers, bool HasDigest);
 
 /// <param name="Tenant">Null for all tenants.</param>
 /// <param name="Words">Each must occur in an address or in the subject.</param>
 /// <param name="Before">The time and id of the last entry of the previous page.</param>
-internal sealed record QuarantineSearch(TenantId? Tenant, string[] Words, (long Received, long Id) Before, int Limit);
+internal sealed record QuarantineSearch(TenantId? Tenant, string[] Words, (long Received, long Id) Before, int Limit)
+{
+    /// <summary>If set, only the entries of this mailbox are listed.</summary>
+    public MailboxId? Mailbox { get; init; }
+}
 
 /// <summary>
 /// Stores the tenants' quarantine settings and the searchable part of each entry. The message itself is a spool row
@@ -38,14 +49,16 @@ internal sealed class QuarantineStore(ISqlEngine engine)
 
     // The accounts of removed users have a negative tenant.
     private const string Entries =
-        "SELECT q.id, q.domain, q.expires, q.author, q.subject, q.reason, d.tenant, a.local_part || '@' || h.name "
+        "SELECT q.id, q.domain, q.expires, q.author, q.subject, q.reason, d.tenant, a.local_part || '@' || h.name, "
+        + "q.user_releases "
         + "FROM quarantine q JOIN domain d ON d.id = q.domain JOIN spool s ON s.id = q.id "
         + "LEFT JOIN account a ON a.id = q.mailbox AND a.tenant > 0 LEFT JOIN domain h ON h.id = a.domain "
         + "WHERE q.expires > $1 AND (q.mailbox = 0 OR h.id IS NOT NULL) ";
 
-    private const string SetKeepFor =
-        "INSERT INTO tenant_quarantine (tenant, keep_for) SELECT id, $2 FROM tenant WHERE id = $1 "
-        + "ON CONFLICT (tenant) DO UPDATE SET keep_for = excluded.keep_for";
+    private const string SetRule =
+        "INSERT INTO tenant_quarantine (tenant, keep_for, for_users, has_digest) SELECT id, $2, $3, $4 FROM tenant "
+        + "WHERE id = $1 ON CONFLICT (tenant) DO UPDATE SET keep_for = excluded.keep_for, "
+        + "for_users = excluded.for_users, has_digest = excluded.has_digest";
 
     // An entry without a row may belong to a commit that is still running, so it stays for an hour.
     private const string DeleteOrphans =
@@ -71,10 +84,23 @@ internal sealed class QuarantineStore(ISqlEngine engine)
     public ValueTask<TimeSpan?> FindShortestKeepForAsync(CancellationToken cancellationToken) =>
         DurationAsync("SELECT min(keep_for) FROM tenant_quarantine", [], cancellationToken);
 
-    public Task SetKeepForAsync(TenantId tenant, TimeSpan? keepFor, CancellationToken cancellationToken) =>
+    /// <inheritdoc cref="FindKeepForAsync"/>
+    public ValueTask<QuarantineRule?> FindRuleAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.FindAsync(
+                "SELECT keep_for, for_users, has_digest FROM tenant_quarantine WHERE tenant = $1",
+                static row => new QuarantineRule(
+                    TimeSpan.FromMilliseconds(row.Number(0)), row.Number(1) != 0, row.Number(2) != 0),
+                tenant.Value),
+            cancellationToken);
+
+    /// <param name="rule">Null turns the quarantine off.</param>
+    public Task SetRuleAsync(TenantId tenant, QuarantineRule? rule, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => keepFor is { } time ? session.RunAsync(SetKeepFor, tenant.Value, (long)time.TotalMilliseconds)
-                : session.RunAsync("DELETE FROM tenant_quarantine WHERE tenant = $1", tenant.Value),
+            session => rule is null ? session.RunAsync("DELETE FROM tenant_quarantine WHERE tenant = $1", tenant.Value)
+                : session.RunAsync(
+                    SetRule, tenant.Value, (long)rule.KeepFor.TotalMilliseconds, rule.ForUsers ? 1L : 0L,
+                    rule.HasDigest ? 1L : 0L),
             static changed => changed > 0 ? new ChangeNotice("") : default, cancellationToken);
 
     public Task AddAsync(IReadOnlyList<QuarantineEntry> entries, CancellationToken cancellationToken)
@@ -90,6 +116,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
             Numbers("expires", static entry => entry.Expires.ToUnixTimeMilliseconds()),
             Texts("author", static entry => entry.Author), Texts("subject", static entry => entry.Subject),
             Texts("reason", static entry => entry.Reason),
+            Numbers("user_releases", static entry => entry.UserReleases ? 1 : 0),
             Texts("words", static entry => string.Join(
                 ' ', entry.Row.Envelope.Sender, entry.Row.Envelope.Recipient, entry.Row.Remote?.ForwardedBy,
                 entry.Author, entry.Subject).ToLowerInvariant()),
@@ -116,6 +143,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
 
         var sql = Entries + "AND (q.received, q.id) < ($2, $3) "
             + (search.Tenant is { } tenant ? $"AND d.tenant = {Next(tenant.Value)} " : "")
+            + (search.Mailbox is { } mailbox ? $"AND q.mailbox = {Next(mailbox.Value)} " : "")
             + string.Concat(search.Words.Select(word =>
                 $"AND q.words || coalesce(' ' || a.folded || '@' || h.folded, '') LIKE {Next(Containing(word))} "
                 + "ESCAPE '!' "))
@@ -166,7 +194,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
             sql,
             static row => (Id: row.Number(0), Domain: new DomainId(row.Number(1)), Expires: row.Time(2),
                 Author: row.Text(3), Subject: row.Text(4), Reason: row.Text(5), Tenant: new TenantId(row.Number(6)),
-                Mailbox: row.IsNull(7) ? null : row.Text(7)),
+                Mailbox: row.IsNull(7) ? null : row.Text(7), UserReleases: row.Number(8) != 0),
             values).ConfigureAwait(false);
         var rows = (await session.ListAsync(
             SpoolSql.Rows + "WHERE id = ANY ($1)", SpoolColumns.Read, found.Select(static one => one.Id).ToArray())
@@ -176,7 +204,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
             .. found.Where(one => rows.ContainsKey(one.Id)).Select(one =>
                 new QuarantineEntry(rows[one.Id], one.Domain, one.Expires, one.Author, one.Subject, one.Reason)
                 {
-                    Tenant = one.Tenant, Mailbox = one.Mailbox,
+                    Tenant = one.Tenant, Mailbox = one.Mailbox, UserReleases = one.UserReleases,
                 }),
         ];
     }

@@ -97,7 +97,10 @@ internal static class RemovedDomains
         session.ListAsync(
             $"SELECT {table.Key} FROM {table.Name} WHERE domain = $1 "
             + $"EXCEPT SELECT {table.Key} FROM {table.Name} WHERE domain = $2"
-            + (table.IsAddress ? " EXCEPT SELECT folded FROM account WHERE domain = $2" : ""),
+            + (table.IsAddress
+                ? " EXCEPT SELECT folded FROM account WHERE domain = $2 "
+                    + "EXCEPT SELECT folded FROM alias WHERE domain = $2"
+                : ""),
             static row => row.Text(0), hidden, visible);
 
     private static ValueTask<string?> FindNameAsync(ISqlSession session, long removed) =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -19,10 +20,12 @@ internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)
 /// <param name="Key">The id of the user's directory entry, or null for a local user.</param>
 internal sealed record StoredUser(
     long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false,
-    bool HasNoLogin = false, string? DisplayName = null);
+    bool HasNoLogin = false, string? DisplayName = null, bool IsShared = false);
 
+/// <param name="GroupKey">The directory's id of the stored group whose address this is, or null.</param>
 internal sealed record StoredAlias(
-    HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory, bool IsGroup = false);
+    HostedAddress Address, ImmutableArray<string> Targets, bool IsFromDirectory, bool IsGroup = false,
+    string? GroupKey = null);
 
 internal readonly record struct StoredTarget(HostedAddress Alias, int Position, string Target);
 
@@ -34,6 +37,8 @@ internal sealed record TenantContents(
 {
     /// <summary>The old names of renamed domains, newest first.</summary>
     public IReadOnlyList<NamePeriod> FormerNames { get; init; } = [];
+
+    public IReadOnlyList<StoredGroup> Groups { get; init; } = [];
 }
 
 /// <summary>A sync runs its steps in this order, so that an address is free before it is used again.</summary>
@@ -47,9 +52,13 @@ internal enum SyncAction
     Link,
     Add,
 
-    /// <summary>Closes the login of a shared mailbox, or opens it again.</summary>
+    /// <summary>Makes a user a shared mailbox without a login, or a user again.</summary>
     SetLogin,
     Resume,
+    RemoveGroup,
+
+    /// <summary>Adds a group, or changes its name or its members.</summary>
+    SetGroup,
     SetAlias,
 
     /// <summary>Forwards a user's mail, by an alias with the user's own address.</summary>
@@ -57,7 +66,7 @@ internal enum SyncAction
     SetName,
 }
 
-/// <param name="Address">The address of the user or alias after the step.</param>
+/// <param name="Address">The address of the user or alias after the step. For a group, only its domain counts.</param>
 internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
 {
     /// <summary>The existing user, as read before the sync.</summary>
@@ -77,6 +86,12 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
 
     /// <summary>For SetAlias: the alias is that of a group.</summary>
     public bool IsGroup { get; init; }
+
+    /// <inheritdoc cref="StoredAlias.GroupKey"/>
+    public string? GroupKey { get; init; }
+
+    /// <summary>For SetGroup and RemoveGroup.</summary>
+    public SyncedGroup? Group { get; init; }
 
     /// <summary>
     /// The alias's targets. For Rename, they are those of an alias that replaces the old address. For Add, they are

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -96,6 +97,7 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
                 _ = await session.RunAsync(
                     "UPDATE alias SET from_directory = 0 WHERE from_directory = 1 "
                     + "AND domain IN (SELECT id FROM domain WHERE tenant = $1)", tenant.Value).ConfigureAwait(false);
+                await GroupSql.MakeLocalAsync(session, tenant).ConfigureAwait(false);
                 return await session.ChangeRowAsync("DELETE FROM tenant_directory WHERE tenant = $1", tenant.Value)
                     .ConfigureAwait(false);
             },

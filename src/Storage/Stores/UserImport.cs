@@ -6,7 +6,7 @@ namespace MailCluster.Storage.Stores;
 internal static class UserImport
 {
     private const string ListUsers =
-        $"SELECT folded, CAST({PasswordStore.HasNoPassword} AS integer) FROM account "
+        $"SELECT folded, CAST(({PasswordStore.HasNoPassword} AND is_shared = 0) AS integer) FROM account "
         + "WHERE domain = $1 AND folded = ANY ($2)";
 
     private const string SetPostmaster =

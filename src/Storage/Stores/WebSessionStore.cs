@@ -5,8 +5,10 @@ namespace MailCluster.Storage.Stores;
 /// <param name="Hash">The SHA-256 hash of the session's cookie.</param>
 /// <param name="Login">Identifies the administrator or the user.</param>
 /// <param name="Stamp">The state of the login's credentials when the session began.</param>
+/// <param name="ProviderSubject">The person whom the login provider has named, or null after a password.</param>
 internal sealed record WebSession(
-    byte[] Hash, long Login, long Stamp, bool HasPassedSecondStep, DateTimeOffset Created, DateTimeOffset Seen);
+    byte[] Hash, long Login, long Stamp, bool HasPassedSecondStep, DateTimeOffset Created, DateTimeOffset Seen,
+    string? ProviderSubject = null);
 
 /// <summary>Stores what lets any node serve any browser: the console's sessions and its signing key.</summary>
 internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets)
@@ -26,8 +28,10 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
     public ValueTask<WebSession?> FindAsync(byte[] hash, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(
-                "SELECT login, stamp, second_step, created, seen FROM web_session WHERE hash = $1",
-                row => new WebSession(hash, row.Number(0), row.Number(1), row.Number(2) != 0, row.Time(3), row.Time(4)),
+                "SELECT login, stamp, second_step, created, seen, provider_subject FROM web_session WHERE hash = $1",
+                row => new WebSession(
+                    hash, row.Number(0), row.Number(1), row.Number(2) != 0, row.Time(3), row.Time(4),
+                    row.TextOrNull(5)),
                 hash),
             cancellationToken);
 
@@ -42,10 +46,11 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
                 _ = await session.RunAsync(Remove, replaced ?? added.Hash).ConfigureAwait(false);
                 _ = await session.RunAsync(RemoveOldest, added.Login, SessionsPerLoginMax - 1L).ConfigureAwait(false);
                 return await session.RunAsync(
-                    "INSERT INTO web_session (hash, login, stamp, second_step, created, seen) "
-                    + "VALUES ($1, $2, $3, $4, $5, $6)",
+                    "INSERT INTO web_session (hash, login, stamp, second_step, created, seen, provider_subject) "
+                    + "VALUES ($1, $2, $3, $4, $5, $6, $7)",
                     added.Hash, added.Login, added.Stamp, added.HasPassedSecondStep ? 1L : 0L,
-                    added.Created.ToUnixTimeMilliseconds(), added.Seen.ToUnixTimeMilliseconds()).ConfigureAwait(false);
+                    added.Created.ToUnixTimeMilliseconds(), added.Seen.ToUnixTimeMilliseconds(), added.ProviderSubject)
+                    .ConfigureAwait(false);
             },
             cancellationToken);
 

@@ -46,12 +46,17 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
         async ValueTask<List<SettingNote>> RunAsync(ISqlSession session)
         {
             List<SettingNote> notes = [];
+            var present = await session.ListAsync(
+                "SELECT name FROM domain WHERE tenant = $1", static row => DomainName.ToAscii(row.Text(0)),
+                target.Id.Value).ConfigureAwait(false);
+            var terms =
+                options with { HasOtherDomains = present.Except(target.Domains.Select(DomainName.ToAscii)).Any() };
             foreach (var entry in entries)
             {
                 var name = entry.Kind == OwnerKind.User ? $"{entry.User}@{entry.Domain}" : entry.Domain ?? target.Name;
-                if (await FindAsync(session, target, entry, options.IsDryRun).ConfigureAwait(false) is { } id)
+                if (await FindAsync(session, target, entry, terms).ConfigureAwait(false) is { } id)
                 {
-                    notes.AddRange(await new SettingsWriter(session, new(entry.Kind, id, name), options)
+                    notes.AddRange(await new SettingsWriter(session, new(entry.Kind, id, name), terms)
                         .WriteAsync(entry.Tables).ConfigureAwait(false));
                 }
                 else
@@ -68,14 +73,11 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
     }
 
     private static async ValueTask<long?> FindAsync(
-        ISqlSession session, ImportTarget target, SettingsEntry entry, bool isDryRun)
+        ISqlSession session, ImportTarget target, SettingsEntry entry, WriteOptions options)
     {
         if (entry.Domain is not { } name)
         {
-            var present = await session.ListAsync(
-                "SELECT name FROM domain WHERE tenant = $1", static row => DomainName.ToAscii(row.Text(0)),
-                target.Id.Value).ConfigureAwait(false);
-            return present.Except(target.Domains.Select(DomainName.ToAscii)).Any() ? null : target.Id.Value;
+            return options.HasOtherDomains ? null : target.Id.Value;
         }
 
         var domain = await session.FindDomainAsync(name).ConfigureAwait(false)
@@ -84,6 +86,6 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
             : entry.User is null ? domain.Id.Value
             : await session.FindAccountAsync(entry.User, domain.Name).ConfigureAwait(false) is { } user
                 && user.Tenant == target.Id ? user.Id.Value : null;
-        return id ?? (isDryRun ? SettingsOwner.Absent : null);
+        return id ?? (options.IsDryRun ? SettingsOwner.Absent : null);
     }
 }

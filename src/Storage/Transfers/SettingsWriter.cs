@@ -10,6 +10,12 @@ internal sealed record WriteOptions(
     Authority Authority, bool IsDryRun, SecretProtector Secrets, Func<DeclaredTable, SavedRow, string?> Check)
 {
     public bool IsRestore { get; init; }
+
+    /// <summary>The restore has added the tenant, so nobody has taken a right away in it since.</summary>
+    public bool IsTenantNew { get; init; }
+
+    /// <summary>The tenant has domains that are not in the export.</summary>
+    public bool HasOtherDomains { get; init; }
 }
 
 /// <summary>
@@ -72,9 +78,13 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
     }
 
     private string? FindProblem(CopiedTable copied, SavedRow row) =>
-        options.IsRestore && copied.Table.NotRestoredBecause is { } reason ? reason
+        options.IsRestore && copied.Table.NotRestoredBecause is { } reason
+            && !(options.IsTenantNew && copied.Table.IsRestoredWithTenant) ? reason
         : Array.Exists(copied.WithheldIn(row), static column => !column.IsOptional) ? NoSecrets
         : copied.FindInvalid(row) is { } invalid ? $"the value of \"{invalid}\" is not valid"
+        : options is { HasOtherDomains: true, Authority: < Authority.Trusted }
+            && copied.Table.NamesTenant?.Invoke(row) == true
+            ? "the tenant has other domains, whose users it may include, so it is imported only with --trust"
         : copied.Table.AuthorityOf(row) <= options.Authority ? options.Check(copied.Table, row)
         : options.Authority == Authority.Tenant ? "only the host may import it"
         : "it is imported only with --trust";
@@ -132,6 +142,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
     {
         var table = copied.Table;
         var obstacle = table.FindObstacle is { } find ? await find(session, row).ConfigureAwait(false) : null;
+        obstacle ??= table.FindConflict is { } check ? await check(session, owner, row).ConfigureAwait(false) : null;
         if (obstacle is not null || options.IsDryRun)
         {
             return obstacle;

@@ -1,4 +1,5 @@
 using System.Reflection;
+using MailCluster.Admin.SingleSignOn;
 using Microsoft.AspNetCore.Components;
 
 namespace MailCluster.Web.Hosting;
@@ -16,7 +17,10 @@ internal static class PageCatalog
         from route in type.GetCustomAttributes<RouteAttribute>()
         select (route.Template, Describe(type))).ToDictionary(StringComparer.Ordinal);
 
-    public static PageEntry? Find(string path) => Pages.GetValueOrDefault(path);
+    /// <remarks>The redirect URIs of all login providers lead to one page.</remarks>
+    public static PageEntry? Find(string path) => Pages.GetValueOrDefault(
+        path.StartsWith(ProviderLogins.CallbackPath + "/", StringComparison.Ordinal)
+            ? ProviderLogins.CallbackPath : path);
 
     private static PageEntry Describe(Type page) => new(
         page,

@@ -61,7 +61,7 @@ internal sealed class ConsoleSessions(
         var login = stored is not null && now - stored.Seen < settings.IdleTimeout
             && now - stored.Created < settings.SessionLifetime
             ? await authenticator.FindAsync(stored.Login, http.RequestAborted) : null;
-        if (login is null || login.Stamp != stored!.Stamp)
+        if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject))
         {
             await EndAsync(visit, stored);
             return;
@@ -79,9 +79,12 @@ internal sealed class ConsoleSessions(
     /// Gives the browser a new session, which replaces its present one. Call it again when the second step has been
     /// passed, so that a cookie from before that step is worthless.
     /// </summary>
-    public async Task BeginAsync(Visit visit, Login login, bool hasPassedSecondStep)
+    /// <param name="isByProvider">The first step was a login at the provider.</param>
+    public async Task BeginAsync(Visit visit, Login login, bool hasPassedSecondStep, bool isByProvider = false)
     {
-        await ReplaceAsync(visit, login, hasPassedSecondStep);
+        var subject = isByProvider ? login.ProviderSubject
+            : hasPassedSecondStep ? visit.Session?.Stored.ProviderSubject : null;
+        await ReplaceAsync(visit, login, hasPassedSecondStep, subject);
         if (visit.Stage == LoginStage.Complete)
         {
             attempts.Succeeded(visit, login.Caller);
@@ -101,7 +104,7 @@ internal sealed class ConsoleSessions(
         if (await authenticator.FindAsync(stored.Login, visit.Http.RequestAborted) is { } login
             && login.Stamp != stored.Stamp)
         {
-            await ReplaceAsync(visit, login, stored.HasPassedSecondStep);
+            await ReplaceAsync(visit, login, stored.HasPassedSecondStep, stored.ProviderSubject);
         }
     }
 
@@ -118,10 +121,10 @@ internal sealed class ConsoleSessions(
         visit.Http.User = new(new ClaimsIdentity([id], "console"));
     }
 
-    private async Task ReplaceAsync(Visit visit, Login login, bool hasPassedSecondStep)
+    private async Task ReplaceAsync(Visit visit, Login login, bool hasPassedSecondStep, string? subject)
     {
         var (cookie, now) = (RandomNumberGenerator.GetHexString(64), time.GetUtcNow());
-        var stored = new WebSession(HashOf(cookie), login.Id, login.Stamp, hasPassedSecondStep, now, now);
+        var stored = new WebSession(HashOf(cookie), login.Id, login.Stamp, hasPassedSecondStep, now, now, subject);
         await store.AddAsync(
             stored, visit.Session?.Stored.Hash, now - settings.IdleTimeout, visit.Http.RequestAborted);
         visit.Http.Response.Cookies.Append(CookieName, cookie, CookieOptions(visit.Http));

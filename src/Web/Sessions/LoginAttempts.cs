@@ -51,6 +51,22 @@ internal sealed class LoginAttempts(
         return outcome;
     }
 
+    /// <summary>
+    /// Checks the answer of a login provider. Only the client's address is counted, because the name proves nothing.
+    /// </summary>
+    public async Task<Outcome<Login>> RunAtProviderAsync(Visit visit, string name, Func<Task<Outcome<Login>>> check)
+    {
+        var source = SourceOf(visit);
+        var outcome = (await limits.Logons.JudgeAsync(null, source)).IsRefused ? TooMany : await check();
+        if (outcome.IsRefused && IsWrong(outcome.Refusal))
+        {
+            limits.Logons.Failed(null, source, isKnown: false);
+            Trace(visit, name, outcome.Refusal.Detail);
+        }
+
+        return outcome;
+    }
+
     /// <summary>Clears the failed passwords. Call it only when the whole login is complete.</summary>
     public void Succeeded(Visit visit, Caller caller)
     {

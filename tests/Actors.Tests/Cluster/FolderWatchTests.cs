@@ -3,7 +3,6 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes;
 using MailCluster.Shared;
-using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing.Cluster;
 using Xunit;
@@ -197,7 +196,7 @@ public sealed class FolderWatchTests
     }
 
     private static SelectedFolder Select(OpenFolders folders, TimeProvider time) =>
-        new(folders, new RecentMarks(time), Alice, new ImapEffect.OpenFolder(FolderId.Inbox, IsReadOnly: true));
+        new(folders, new RecentMarks(time), Alice, FolderId.Inbox, isReadOnly: true);
 
     /// <summary>Reads the folder as a new command does.</summary>
     private static async Task<int> CountAsync(SelectedFolder selected)

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Tracing;
 using Xunit;
 
@@ -17,7 +18,8 @@ public sealed class FrozenEnumTests
     [InlineData(
         typeof(MessageTraits),
         "None=0 Binary=1 Utf8Header=2 Junk=4 SenderChecked=16 Scheduling=32 AuthorVerified=64 CalendarOnly=128 "
-        + "LoopChecked=256 ArchiveCopy=512")]
+        + "LoopChecked=256 ArchiveCopy=512 SentCopy=1024 Scored=2048")]
+    [InlineData(typeof(Shared.Learning.LessonKind), "None=0 Junk=1 NotJunk=2 Wanted=3")]
     [InlineData(typeof(Actors.Outbound.RecipientFate), "Taken=0 Deferred=1 Refused=2")]
     [InlineData(typeof(MessageAttributes), "None=0 Seen=1 Answered=2 Flagged=4 Deleted=8 Draft=16")]
     [InlineData(typeof(CollectionKind), "Home=0 Calendar=1 AddressBook=2 Inbox=3")]
@@ -34,6 +36,11 @@ public sealed class FrozenEnumTests
     [InlineData(
         typeof(TraceKind),
         "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9 MessageId=32")]
+    [InlineData(typeof(ShareKind), "Mailbox=1 Folder=2 Calendar=3 AddressBook=4")]
+    [InlineData(
+        typeof(AccessRights),
+        "None=0 Lookup=1 Read=2 Reader=3 Seen=4 Write=8 Insert=16 Post=32 CreateFolder=64 DeleteFolder=128 "
+        + "DeleteMessages=256 Expunge=512 Writer=831 Member=1023 Administer=1024 Owner=2047 SendAs=2048")]
     public void An_enum_that_is_sent_or_stored_keeps_its_numbers(Type type, string members) =>
         Assert.Equal(members, string.Join(' ', Enum.GetValues(type).Cast<Enum>().Select(one => $"{one}={one:D}")));
 }

@@ -19,7 +19,7 @@ public abstract class JobSuite(IStoreEngine engine) : StoreSuite(engine)
         + "SELECT n, 0, n % 2 = 0, n, 1, 1, '', 'a@far.test', n, n, n, n, 'far.test' FROM numbers";
 
     private const string FillQuarantine =
-        Numbers + "INSERT INTO quarantine SELECT n, n % 3, 0, 0, 0, '', '', '', '' FROM numbers";
+        Numbers + "INSERT INTO quarantine SELECT n, n % 3, 0, 0, 0, '', '', '', '', 0 FROM numbers";
 
     private const string FillAudit =
         Numbers + "INSERT INTO audit (at, actor, role, source, action, tenant, account, target, changes) "

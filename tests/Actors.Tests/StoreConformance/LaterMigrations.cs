@@ -4,6 +4,11 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoSingleSignOn +
+        UndoReports +
+        UndoWebhooks +
+        UndoJunk +
+        UndoSharing +
         UndoPasses +
         UndoExpiryArchiveMetadata +
         UndoUserMoves +
@@ -32,6 +37,15 @@ internal static class LaterMigrations
         + "DROP TRIGGER count_inserted_trace_block; DROP TRIGGER count_deleted_trace_block; "
         + "DROP TRIGGER count_updated_trace_block; "
         + "DROP TRIGGER rename_annotations; DROP TRIGGER delete_annotations; "
+        + "DROP TRIGGER rename_shares; DROP TRIGGER delete_shares; "
+        + "DROP TRIGGER rename_collection_shares; DROP TRIGGER delete_collection_shares; "
+        + "DROP TRIGGER book_of_inserted_tenant; DROP TRIGGER book_of_updated_tenant; "
+        + "DROP TRIGGER book_of_updated_domain; DROP TRIGGER book_of_inserted_account; "
+        + "DROP TRIGGER book_of_deleted_account; DROP TRIGGER book_of_updated_account; "
+        + "DROP TRIGGER book_of_inserted_group; DROP TRIGGER book_of_deleted_group; "
+        + "DROP TRIGGER book_of_updated_group; DROP TRIGGER book_of_inserted_address; "
+        + "DROP TRIGGER book_of_deleted_address; DROP TRIGGER book_of_updated_address; "
+        + "DROP TRIGGER delete_group; DROP TRIGGER delete_group_address; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>
@@ -45,6 +59,9 @@ internal static class LaterMigrations
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
         + "DROP TABLE write_receipt; "
         + "DROP FUNCTION rename_annotations, delete_annotations CASCADE; "
+        + "DROP FUNCTION rename_shares, delete_shares, delete_group, delete_group_address CASCADE; "
+        + "DROP FUNCTION rename_collection_shares, delete_collection_shares CASCADE; "
+        + "DROP FUNCTION restart_tenant_book, log_tenant_book, add_tenant_book_change CASCADE; "
         + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
 
     private const string UndoJobs =
@@ -56,6 +73,27 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    private const string UndoSingleSignOn =
+        "DROP TABLE login_provider; DROP INDEX account_provider_subject; DROP INDEX account_external_id; "
+        + "ALTER TABLE account DROP COLUMN provider_subject; ALTER TABLE account DROP COLUMN external_id; "
+        + "ALTER TABLE account DROP COLUMN given_name; ALTER TABLE account DROP COLUMN family_name; ";
+
+    private const string UndoReports =
+        "DROP TABLE received_report; DROP TABLE report_row; DROP TABLE complaint; DROP TABLE complaint_hold; "
+        + "DROP TABLE report_count; DROP TABLE report_refusal; ";
+
+    private const string UndoWebhooks = "DROP TABLE webhook; DROP TABLE webhook_event; ";
+
+    private const string UndoJunk =
+        "DROP TABLE junk_lesson; DROP TABLE junk_model; DROP TABLE tenant_junk_opt_out; DROP TABLE correspondent; "
+        + "DROP TABLE quarantine_digest; ";
+
+    private const string UndoSharing =
+        "DROP TABLE user_group; DROP TABLE group_address; DROP TABLE group_member; DROP TABLE share; "
+        + "DROP TABLE collection_view; DROP TABLE tenant_book_change; ALTER TABLE tenant DROP COLUMN address_book; "
+        + "DROP TABLE unsubscribed_share; ALTER TABLE account DROP COLUMN is_shared; "
+        + "ALTER TABLE account DROP COLUMN is_master; ALTER TABLE account DROP COLUMN copies_sent; ";
 
     private const string UndoPasses =
         "ALTER TABLE import_mark DROP COLUMN body; ALTER TABLE import_mark DROP COLUMN note; "

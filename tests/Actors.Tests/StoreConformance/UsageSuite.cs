@@ -75,15 +75,27 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         await Store.DeliverAsync(alice, 1, new string('a', 100));
         await Store.DeliverAsync(bob, 1, new string('b', 50));
         await AddTrafficAsync([alice, bob]);
-        foreach (var statement in (undoMigrations + OldSpool.Undo).Split(';', StringSplitOptions.TrimEntries))
-        {
-            _ = statement.Length > 0 ? await Engine.QueryAsync(statement) : null;
-        }
+        await UndoMigrationsAsync();
 
         await CheckAsync(2, 2, 150, CrashAsync());
         await AddTrafficAsync([alice]);
         await CheckAsync(2, 3, 151, Store.DeliverAsync(alice, 2, "x"));
         Assert.Equal(new MailTraffic(3, 30, 6, 60), Assert.Single(await ListAsync(new UsageScope.Tenants())).Traffic);
+    }
+
+    [Fact]
+    public async Task An_upgrade_turns_the_address_book_on_only_for_later_tenants()
+    {
+        await Store.AddUserAsync();
+        await UndoMigrationsAsync();
+        await CrashAsync();
+
+        await Store.AddUserAsync("bob");
+        await Store.Directory.AddDomainAsync("later", "later.test", Token);
+
+        Assert.Equal(
+            ["later"],
+            await Engine.QueryAsync("SELECT name FROM tenant WHERE id IN (SELECT tenant FROM tenant_book_change)"));
     }
 
     [Fact]
@@ -149,6 +161,14 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         {
             pages = await FindRetentionAsync(1, now, limit);
             Assert.Equal(scanned, pages.SelectMany(page => page).OrderBy(candidate => candidate.Mailbox.Value));
+        }
+    }
+
+    private async Task UndoMigrationsAsync()
+    {
+        foreach (var statement in (undoMigrations + OldSpool.Undo).Split(';', StringSplitOptions.TrimEntries))
+        {
+            _ = statement.Length > 0 ? await Engine.QueryAsync(statement) : null;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using MailCluster.Deployment.Documents;
 using MailCluster.Frontend.Options;
 
@@ -8,8 +9,14 @@ namespace MailCluster.Deployment.Compose;
 /// </summary>
 internal static class ComposeNode
 {
-    public static MailClusterOptions Options() => ProgramOptions.Load(
+    public static MailClusterOptions Options(bool withOptions = false) => ProgramOptions.Load(
         Repository.Read("deploy/compose/mailcluster.json"),
-        YamlText.Document(Repository.Read("docker-compose.yml"))["services"]!["node1"]!["environment"]!.AsObject()
-            .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Text())));
+        EnvironmentOf(YamlText.Document(Repository.Read("docker-compose.yml"))["services"]!["node1"]!, withOptions));
+
+    /// <param name="withOptions">Whether the variables in "${VARIABLE:+value}" are set.</param>
+    public static IEnumerable<KeyValuePair<string, string>> EnvironmentOf(JsonNode service, bool withOptions = false) =>
+        service["environment"]!.AsObject().Select(pair => KeyValuePair.Create(
+            pair.Key,
+            pair.Value.Text().Split(":+") is [['$', ..], var value] ? withOptions ? value[..^1] : ""
+                : pair.Value.Text()));
 }

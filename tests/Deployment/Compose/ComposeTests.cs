@@ -63,8 +63,7 @@ public sealed class ComposeTests
         var names = new HashSet<string>();
         foreach (var (name, service) in Nodes)
         {
-            var environment = service["environment"]!.AsObject()
-                .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Text())).ToList();
+            var environment = ComposeNode.EnvironmentOf(service).ToList();
             Assert.All(environment, pair => Assert.NotNull(ProgramOptions.KeyOf(pair.Key)));
             var options = ProgramOptions.Load(Repository.Read("deploy/compose/mailcluster.json"), environment);
 
@@ -100,13 +99,18 @@ public sealed class ComposeTests
     }
 
     [Fact]
+    public void Rspamd_is_optional_and_a_variable_makes_the_nodes_use_it()
+    {
+        Assert.Equal("rspamd", Assert.Single(File["services"]!["rspamd"]!["profiles"].Items()).Text());
+        Assert.Null(ComposeNode.Options().Junk.RspamdUrl);
+        Assert.Equal(new Uri("http://rspamd:11334"), ComposeNode.Options(withOptions: true).Junk.RspamdUrl);
+    }
+
+    [Fact]
     public void Webmail_is_optional_and_trusted_and_uses_the_ports_of_the_listeners()
     {
         var webmail = File["services"]!["webmail"]!;
-        var options = ProgramOptions.Load(
-            Repository.Read("deploy/compose/mailcluster.json"),
-            Nodes.First().Service["environment"]!.AsObject()
-                .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Text())));
+        var options = ComposeNode.Options();
 
         Assert.Equal("webmail", Assert.Single(webmail["profiles"].Items()).Text());
         Assert.Equal(

@@ -39,6 +39,23 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
     }
 
     [Fact]
+    public async Task Rspamd_passes_strict_validation_and_has_the_settings_that_init_writes()
+    {
+        await plane.KubectlAsync("apply --filename k8s/base/namespace.yaml");
+        var rendered = (await Chart.TryAsync("rspamd: { enabled: true }").OutputAsync())
+            .Replace("name: \"mailcluster\"", "name: rspamd", StringComparison.Ordinal);
+
+        await plane.KubectlAsync(
+            "apply --namespace mailcluster --dry-run=server --validate=strict --warnings-as-errors --filename -",
+            rendered.Replace(" name: mailcluster-", " name: rspamd-", StringComparison.Ordinal));
+
+        Assert.Contains("http://mailcluster-rspamd:11334", rendered, StringComparison.Ordinal);
+        Assert.Equal(
+            Repository.Read("src/Frontend/Commands/Init/rspamd.conf.override"),
+            Repository.Read("deploy/helm/mailcluster/files/rspamd.conf.override"));
+    }
+
+    [Fact]
     public async Task Webmail_passes_strict_validation_and_its_networks_are_trusted()
     {
         const string Values = "webmail: { enabled: true, host: webmail.example.net, podNetworks: [10.244.0.0/16] }";

@@ -8,11 +8,15 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Admin;
 
-/// <summary>The rows of <see cref="RoleTable"/> for junk control, sender lists, the quarantine and relays.</summary>
+/// <summary>The rows of <see cref="RoleTable"/> for junk control, the quarantine, relays and feedback.</summary>
 internal static class PolicyRoles
 {
     /// <summary>A step of <see cref="RoleRow.Before"/> that puts a message for the user into the quarantine.</summary>
     public const string Quarantine = "quarantine";
+
+    private const string Webhook = """{"url":"https://hook.test/","events":["mail.held"],"tenant":"{tenant}"}""";
+
+    private const string AddWebhook = $"POST webhooks {Webhook}";
 
     private const string Block = """{"action":"block","senders":["bulk.test"]}""";
 
@@ -40,6 +44,30 @@ internal static class PolicyRoles
         {
             Path = "tenants/{tenant}/quarantine",
         },
+        new("GET users/{address}/quarantine", Who.ReadAccess | Who.User) { Before = [Quarantine] },
+        new("POST users/{address}/quarantine/{id}/release", Who.ChangeMailbox, "quarantine.release")
+        {
+            Before = ["""PUT tenants/{tenant}/quarantine {"enabled":true}""", Quarantine],
+        },
+        new("GET junk-control/learning", Who.ReadHost),
+        new("GET tenants/{name}/junk-learning", Who.ReadTenant) { Path = "tenants/{tenant}/junk-learning" },
+        new("PUT tenants/{name}/junk-learning", Who.ChangeTenant, "junk-learning.set", """{"enabled":false}""")
+        {
+            Path = "tenants/{tenant}/junk-learning",
+        },
+        new("GET domains/{domain}/reports", Who.ReadTenant),
+        new("GET complaints", Who.ReadTenant),
+        new("DELETE users/{address}/complaint-hold", Who.Host) { Status = 409 },
+        new("GET webhooks", Who.ReadAccess) { Before = [AddWebhook] },
+        new("POST webhooks", Who.ChangeTenant, "webhook.add", Webhook),
+        new("GET webhooks/{id}", Who.ReadAccess) { Before = [AddWebhook] },
+        new("PATCH webhooks/{id}", Who.ChangeTenant, "webhook.change", """{"enabled":false}""")
+        {
+            Before = [AddWebhook],
+        },
+        new("DELETE webhooks/{id}", Who.ChangeTenant, "webhook.remove") { Before = [AddWebhook] },
+        new("POST webhooks/{id}/test", Who.ChangeTenant, "webhook.test") { Before = [AddWebhook] },
+        new("POST webhooks/{id}/rotate", Who.ChangeTenant, "webhook.rotate") { Before = [AddWebhook] },
         new("GET quarantine", Who.ReadAccess) { Before = [Quarantine] },
         new("GET quarantine/{id}", Who.ReadAccess) { Before = [Quarantine] },
         new("POST quarantine/{id}/release", Who.ChangeTenant, "quarantine.release") { Before = [Quarantine] },
@@ -68,7 +96,8 @@ internal static class PolicyRoles
                 MessageTraits.Junk),
             user.Tenant);
         await services.GetRequiredService<QuarantineStore>().AddAsync(
-            [new(row, user.Domain, now.AddDays(1), "", "offer", "test")], TestContext.Current.CancellationToken);
+            [new(row, user.Domain, now.AddDays(1), "", "offer", "test") { UserReleases = true }],
+            TestContext.Current.CancellationToken);
         var unit = new CommitUnit(1, new StoreOperation.InsertBody(row.Body, text, text.Length, 0));
         unit.Contribute(store.Committer, null, new StoreOperation.InsertSpool(row));
         Assert.Equal(CommitOutcome.Committed, await unit.Completion);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
@@ -238,6 +239,18 @@ public sealed class CommandTests(RunningNode node) : IClassFixture<RunningNode>
         Assert.Equal(ExitCode.Defect, code);
         Assert.Contains("Nobody expected that.", error.ToString(), StringComparison.Ordinal);
         Assert.Contains(nameof(Broken), error.ToString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>A symbol refers to its parents, so a static one would keep every command tree alive.</summary>
+    [Fact]
+    public void Two_command_trees_share_no_option_or_argument()
+    {
+        var terminal = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Null, isInteractive: false);
+
+        Assert.Empty(SymbolsOf(CommandLine.Make(terminal)).Intersect(SymbolsOf(CommandLine.Make(terminal))));
+
+        static IEnumerable<Symbol> SymbolsOf(Command command) =>
+            [.. command.Options, .. command.Arguments, .. command.Subcommands.SelectMany(SymbolsOf)];
     }
 
     private Task<(int Code, string Output, string Error)> Run(params string[] arguments) => RunWith("", arguments);

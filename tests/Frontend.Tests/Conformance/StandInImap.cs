@@ -23,12 +23,14 @@ internal sealed partial class StandInImap(IReadOnlyDictionary<string, string> li
                 command = command[..literal.Index] + await HearLiteralAsync(client, literal);
             }
 
+            // Another client may append as soon as the reply to IDLE is sent.
+            var arrival = _arrived.Task;
             var reply = Answer(command, Honest(command));
             await client.SayAsync(
                 reply.Replace("$", tag, StringComparison.Ordinal).Replace("{dollar}", "$", StringComparison.Ordinal));
             if (reply == "+ idling")
             {
-                await _arrived.Task;
+                await arrival;
                 await client.SayAsync(Answer("(arrived)", $"* {_messages.Count} EXISTS"));
                 await client.HearAsync();
                 await client.SayAsync($"{tag} OK done");

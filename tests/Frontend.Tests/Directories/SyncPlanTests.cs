@@ -4,6 +4,7 @@ using MailCluster.Admin.Directories;
 using MailCluster.Admin.Http;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Directories;
@@ -15,6 +16,7 @@ public sealed class SyncPlanTests
     private readonly DirectoryContents _directory = new();
     private readonly List<StoredUser> _users = [];
     private readonly List<StoredAlias> _aliases = [];
+    private readonly List<StoredGroup> _groups = [];
     private long _usersLeft = long.MaxValue;
 
     private string Warnings => string.Join('\n', _directory.Warnings.ToLines());
@@ -301,6 +303,77 @@ public sealed class SyncPlanTests
         Assert.Equal("shop", Assert.Single(Assert.Single(Plan().Steps).References).Alias.Name);
     }
 
+    [Fact]
+    public void The_alias_of_an_earlier_version_gets_its_group_without_being_removed()
+    {
+        Entry("a", "ann");
+        Stored("ann", "a");
+        _aliases.Add(new(new(Domain, "all"), ["ann@x.test"], IsFromDirectory: true, IsGroup: true));
+        _directory.Groups.Add(Group("All", "cn=a") with { Addresses = ["all@x.test"] });
+        _directory.Groups.Add(Group("Printers", "cn=printer"));
+
+        Assert.Equal(["set-group $All members: 1", "set-alias all ann"], Steps());
+    }
+
+    [Fact]
+    public void A_contact_with_the_address_of_a_user_makes_that_user_no_member()
+    {
+        Entry("a", "ann");
+        Stored("ann", "a");
+        _directory.Contacts.Add(new("cn=c", "ann@x.test"));
+        _groups.Add(new(1, "All", "All") { Members = [1] });
+        _directory.Groups.Add(Group("All", "cn=c"));
+
+        Assert.Equal(["set-group $All members: 0"], Steps());
+    }
+
+    [Fact]
+    public void A_group_gets_a_valid_name_and_never_takes_that_of_a_local_group()
+    {
+        Entry("a", "ann");
+        Stored("ann", "a");
+        _groups.Add(new(1, "sales", null));
+        _directory.Groups.AddRange([Group("Sales", "cn=a"), Group("$R/D @ home ", "cn=a")]);
+
+        Assert.Equal(["set-group $R-D - home members: 1"], Steps());
+        Assert.Contains("another group has its name", Warnings, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_group_whose_members_cannot_all_be_read_keeps_them()
+    {
+        _groups.Add(new(1, "All", "All") { Members = [1] });
+        _directory.Groups.Add(Group("All") with { IsIncomplete = true });
+
+        Assert.Empty(Steps());
+        Assert.Contains("keeps its members", Warnings, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, "The sync would remove 1 of 1 groups that have rights.")]
+    public void Losing_the_groups_that_have_rights_needs_a_confirmation(bool hasRights, string? reason)
+    {
+        _groups.Add(new(1, "All", "All", hasRights));
+
+        Assert.Equal(reason, Plan().ReasonToStop(null, 0));
+        Assert.Null(Plan().ReasonToStop(null, 1));
+    }
+
+    [Fact]
+    public void A_user_whose_login_an_earlier_version_has_closed_becomes_a_shared_mailbox()
+    {
+        _directory.Users.Add(new("a", "cn=a", ["info@x.test"]) { HasNoLogin = true });
+        _users.Add(new(1, new(Domain, "info"), "a", HasNoLogin: true));
+        Assert.Equal(["close-login info a shared mailbox or a room"], Steps());
+
+        _users[0] = _users[0] with { IsShared = true };
+        Assert.Empty(Steps());
+    }
+
+    private static DirectoryGroup Group(string name, params string[] members) =>
+        new($"cn={name}", [], [.. members]) { Keys = [name], CommonName = name };
+
     private void Entry(string key, string name, params string[] further) => _directory.Users.Add(
         new(key, $"cn={key}", [$"{name}@x.test"]) { Further = [.. further.Select(static one => $"{one}@x.test")] });
 
@@ -310,7 +383,7 @@ public sealed class SyncPlanTests
         _aliases.Add(new(new(Domain, name), [target], isFromDirectory));
 
     private SyncPlan Plan(bool keepsLocalUsers = false, bool relinks = false) =>
-        new(_directory, new([Domain], _users, _aliases, _usersLeft), keepsLocalUsers, relinks);
+        new(_directory, new([Domain], _users, _aliases, _usersLeft) { Groups = _groups }, keepsLocalUsers, relinks);
 
     private IEnumerable<string> Steps(bool keepsLocalUsers = false, bool relinks = false) =>
         Plan(keepsLocalUsers, relinks).Steps.Select(SyncReports.Describe).Select(static change =>

@@ -296,7 +296,7 @@ public abstract class PassSuite(ManagedNode node) : IAsyncLifetime
         Write(".a_b", 4, "1=5");
         Write("cur/inner", 5, "1=6");
         Directory.CreateDirectory($"{_root}/.Other/dbox-Mails");
-        File.WriteAllText($"{_root}/dovecot-acl", "user=bob lr\n");
+        File.WriteAllText($"{_root}/dovecot-acl", "user=nobody lr\n");
 
         var report = await PassAsync();
 
@@ -309,6 +309,31 @@ public abstract class PassSuite(ManagedNode node) : IAsyncLifetime
                 "a_b: several folders", "inner is a directory", ".Other was left out", "dovecot-acl",
             ],
             expected => Assert.Contains(expected, warnings, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_withdrawn_right_follows_a_renamed_folder_and_a_link_to_a_shared_folder_is_left_out()
+    {
+        var (domain, foreign) = (_user.Split('@')[1], node.NewPath());
+        await node.OkAsync($"shared-mailbox convert {_user}");
+        await node.OkAsync($"shared-mailbox add team@{domain}");
+        await node.OkAsync($"group add sales --tenant {domain}");
+        Write("", 0, "1=1");
+        Write(".Plans", 1, "1=2");
+        Write(foreign, 2, "1=3");
+        File.WriteAllText($"{foreign}/dovecot-shared", "");
+        Directory.CreateSymbolicLink($"{_root}/.Linked", foreign);
+        File.WriteAllText($"{_root}/.Plans/dovecot-acl", "user=bob lr\r\ngroup=Sales lr\r\nuser=team lr\r\n");
+
+        Assert.Equal(2, Count(await PassAsync(), "imported"));
+        Assert.Equal(
+            $"folder\tPlans\t$sales\tread\nfolder\tPlans\tbob@{domain}\tread\n",
+            await node.OkAsync($"share list {_user}"));
+        Directory.Move($"{_root}/.Plans", $"{_root}/.Done");
+        File.WriteAllText($"{_root}/.Done/dovecot-acl", "group=Sales lrs\n");
+        await PassAsync();
+
+        Assert.Equal("folder\tDone\t$sales\tlrs\n", await node.OkAsync($"share list {_user}"));
     }
 
     private static int Count(JsonNode report, string name) => report[name]!.GetValue<int>();

@@ -2,6 +2,7 @@ using System.Text;
 using MailCluster.Admin.AppPasswords;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
@@ -87,6 +88,9 @@ internal sealed record FullTenant(string Name, string AppPassword)
             Interval = "off",
         };
         Assert.Null((await node.Service<DirectoryOperations>().SetAsync(Caller.Host, d, directory, Cancelled)).Refusal);
+        var provider = new ProviderRequest(
+            "https://id.far.test", "console", "the client secret", "mail", "thunderbird", "mail", "upn", "oid", true);
+        Assert.Null((await node.Service<ProviderOperations>().SetAsync(Caller.Host, d, provider, Cancelled)).Refusal);
         await AddRowsAsync(node, d);
         return new(d, phone.Value!.Password);
     }
@@ -141,18 +145,21 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"quota set ann@{d} --storage 7G --warning 85",
         $"alias add info@{d} ann@{d} bob@{d}",
         $"alias add staff@{d} dee@{d}",
+        $"group add Team ann@{d} bob@{d} --tenant {d} --address Team@{d} --writers members",
         $"user forward ann@{d} bob@{d} --keep",
         $"user reply ann@{d} --text Away. --time-zone Europe/Berlin",
         $"user reply bob@{d} --text Back.",
         $"user reply bob@{d} --off",
         $"tenant switches {d} --pop3 off",
+        $"tenant address-book {d} off",
         $"user switches bob@{d} --pop3 on --sieve off",
         $"user suspend dee@{d}",
         $"sieve put ann@{d} {files}/own.sieve --activate",
         $"sieve put --tenant {d} {files}/all.sieve --activate",
         $"sender allow bob@{d} --user ann@{d}",
         $"sender block bulk.test --tenant {d}",
-        $"quarantine set {d} --keep-for 7d",
+        $"quarantine set {d} --keep-for 7d --users off --digest on",
+        $"junk learning {d} off",
         $"send-as add ann@{d} bob@{d}",
         $"send-as add ann@{d} ann@far.test",
         $"sending set --user ann@{d} --user-per-hour 5000",
@@ -175,10 +182,23 @@ internal sealed record FullTenant(string Name, string AppPassword)
         foreach (var sql in (string[])
         [
             "UPDATE account SET directory_key = 'guid', directory_suspended = 1, directory_no_login = 1, "
-                + "contained = 1, "
+                + "contained = 1, is_shared = 1, copies_sent = 1, "
                 + $"must_change_password = 1, retention_days = 400 WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE alias SET from_directory = 1, from_group = 1 WHERE folded = 'staff' "
                 + "AND domain = (SELECT id FROM domain WHERE name = $1)",
+            $"UPDATE account SET is_master = 1 WHERE folded = 'ann' AND {OfTenant}",
+            "INSERT INTO share (mailbox, kind, name, grantee, rights) SELECT a.id, 2, 'Work', g.id, 3 FROM account a, "
+                + $"(SELECT id FROM account WHERE folded = 'bob' AND {OfTenant} "
+                + $"UNION ALL SELECT -2 * id FROM user_group WHERE {OfTenant} "
+                + "UNION ALL SELECT -2 * id - 1 FROM tenant WHERE name = $1) g "
+                + $"WHERE a.folded = 'ann' AND a.{OfTenant}",
+            "INSERT INTO share (mailbox, kind, name, grantee, rights) SELECT a.id, 1, '', b.id, 2051 "
+                + $"FROM account a, account b WHERE a.folded = 'dee' AND b.folded = 'ann' AND a.{OfTenant} "
+                + "AND b.tenant = a.tenant",
+            "UPDATE account SET provider_subject = 'https://id.far.test oid=1', external_id = 'e1', "
+                + $"given_name = 'Änn', family_name = 'Lee' WHERE folded = 'ann' AND {OfTenant}",
+            $"UPDATE administrator SET provider_subject = 'https://id.far.test oid=2' WHERE {OfTenant}",
+            $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             "UPDATE domain SET was_claimed = 1 WHERE name = $1",
             "INSERT INTO domain_claim (tenant, ascii_name, name, proof, created) "
                 + "SELECT id, 'next' || id || '.test', 'next' || id || '.test', 'proof', 1 FROM tenant WHERE name = $1",

@@ -192,6 +192,19 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
         Assert.Equal(RefusalKind.Forbidden, result.Refusal?.Kind);
     }
 
+    [Fact]
+    public async Task A_host_token_that_expires_imports_only_without_trust()
+    {
+        var (d, imports) = (await sqlite.AddTenantAsync(), sqlite.Service<SettingsImportOperations>());
+        var brief = Caller.Host with { Expires = DateTimeOffset.MaxValue };
+
+        var trusted = await imports.ImportAsync(brief, d, new([], [d], Trust: true), Cancelled);
+        var plain = await imports.ImportAsync(brief, d, new([], [d]), Cancelled);
+
+        Assert.Equal(RefusalKind.Forbidden, trusted.Refusal?.Kind);
+        Assert.Null(plain.Refusal);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

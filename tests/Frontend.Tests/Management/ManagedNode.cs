@@ -33,6 +33,7 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
 
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("mailcluster-manage-");
     private readonly LoopbackDns _dns = new();
+    private readonly string _masterKey = MasterKey.Generate().FileText;
     private int _names;
 
     public RunningNode Running { get; private set; } = null!;
@@ -66,6 +67,11 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
         GC.SuppressFinalize(this);
     }
 
+    /// <summary>Lets a fixture turn on further features.</summary>
+    protected virtual void Configure(Dictionary<string, string> settings)
+    {
+    }
+
     public async Task<RunningNode> StartAsync(string name)
     {
         var node = new RunningNode
@@ -96,12 +102,20 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
         if (hasMasterKey)
         {
             var file = Path.Combine(_scratch.CreateSubdirectory("keys").FullName, "master.key");
-            await File.WriteAllTextAsync(file, MasterKey.Generate().FileText, Cancelled);
+            await File.WriteAllTextAsync(file, _masterKey, Cancelled);
             node.Settings["Store:MasterKeyFile"] = file;
         }
 
+        Configure(node.Settings);
         await node.InitializeAsync();
         return node;
+    }
+
+    /// <summary>Stops the node of a cluster, and starts another one on the same database.</summary>
+    public async Task ReplaceAsync(string name)
+    {
+        await Running.DisposeAsync();
+        Running = await StartAsync(name);
     }
 
     /// <summary>Returns a path that does not exist yet.</summary>

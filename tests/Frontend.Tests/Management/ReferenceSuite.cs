@@ -156,10 +156,16 @@ public abstract class ReferenceSuite(ManagedNode node)
 
         before = await ChangeAsync(
             firm, $"domain move {renamed} {buyer}", $"pools: {FullTenant.Pool}", "directory: dee, staff", "Relay hosts",
-            "limits: storage quota", "filters", "quarantine", "second factor requirement", "sender list");
+            "limits: storage quota", "filters", "quarantine", "second factor requirement", "sender list",
+            $"Restricted group addresses: team@{renamed}", $"ann@{renamed} in Team", $"Master users: ann@{renamed}",
+            $"Users of the login provider: ann@{renamed}", "single sign-on",
+            $"Shares: ann@{renamed} with $Team, ann@{renamed} with anyone.");
         var lost = before.Except(await FullTenant.DescribeAsync(node, firm))
             .Except(await FullTenant.DescribeAsync(node, buyer));
-        Assert.All(lost, line => Assert.Matches("directory_key=|from_directory=|name=forwardPool", line));
+        Assert.All(lost, line => Assert.Matches(
+            @"directory_key=|from_directory=|name=forwardPool|user_group=team|alias Team|is_master=|=(\$team|anyone) "
+                + "|provider_subject=|external_id=",
+            line));
     }
 
     [Fact]

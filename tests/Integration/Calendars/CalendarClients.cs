@@ -11,6 +11,9 @@ internal sealed class CalendarClients(Workplace workplace, int port, int user) :
 {
     private InteractiveProcess? _thunderbird;
 
+    /// <summary>Whether the clients work in the one shared calendar and address book instead of the own ones.</summary>
+    public bool UsesShares { get; init; }
+
     private string Url => $"https://127.0.0.1:{port}/";
 
     private string Authority => workplace.File("ca.pem");
@@ -50,7 +53,10 @@ internal sealed class CalendarClients(Workplace workplace, int port, int user) :
             .. command,
         ]);
 
-    /// <summary>Syncs until there are so many events, adds an event and a card, and lists all titles.</summary>
+    /// <summary>
+    /// Syncs until there are so many events, adds an event and a card, and lists all titles. The script describes the
+    /// titles that have another meaning.
+    /// </summary>
     public async Task<string> ThunderbirdAsync(int events, string title)
     {
         if (_thunderbird is null)
@@ -60,6 +66,7 @@ internal sealed class CalendarClients(Workplace workplace, int port, int user) :
                 [
                     "-B", Script("thunderbird_calendar.py"), workplace.File($"profile{user}"), Authority,
                     port.ToString(CultureInfo.InvariantCulture), Node.User(user), Node.Password(user),
+                    UsesShares ? "/shared~" : "/default/",
                 ]));
             Assert.Equal("ready\n", await _thunderbird.ExpectAsync("\n"));
         }
@@ -68,10 +75,17 @@ internal sealed class CalendarClients(Workplace workplace, int port, int user) :
         return (await _thunderbird.ExpectAsync("\n")).TrimEnd();
     }
 
-    /// <summary>vdirsyncer's folder for the user's only calendar ("ics") or address book ("vcf").</summary>
-    public string Folder(string kind) => Directory.GetDirectories(workplace.File($"{kind}{user}")).Single();
+    /// <summary>vdirsyncer's folder for a calendar ("ics") or an address book ("vcf").</summary>
+    public string Folder(string kind, string? pattern = null) => Directory
+        .GetDirectories(workplace.File($"{kind}{user}"), pattern ?? (UsesShares ? "shared~*" : "default")).Single();
 
     public void Vdirsyncer()
+    {
+        ToolResult result = TryVdirsyncer();
+        Assert.True(result.ExitCode == 0, result.Output);
+    }
+
+    public ToolResult TryVdirsyncer()
     {
         string configuration = workplace.File($"vdirsyncer{user}.conf");
         if (!File.Exists(configuration))
@@ -80,11 +94,11 @@ internal sealed class CalendarClients(Workplace workplace, int port, int user) :
                 configuration,
                 $"[general]\nstatus_path = \"{workplace.File($"status{user}")}\"\n"
                 + Pair("ics", "caldav") + Pair("vcf", "carddav"));
-            ToolResult found = Tool.Try("vdirsyncer", "y\ny\n", "-c", configuration, "discover");
+            ToolResult found = Tool.Try("vdirsyncer", "y\ny\ny\ny\ny\n", "-c", configuration, "discover");
             Assert.True(found.ExitCode == 0, found.Output);
         }
 
-        Tool.Run("vdirsyncer", "-c", configuration, "sync");
+        return Tool.Try("vdirsyncer", "", "-c", configuration, "sync");
     }
 
     public string Khal(params string[] command)

@@ -124,7 +124,7 @@ public sealed class DavClientTests(DavClientTests.Fixture fixture) : IClassFixtu
 
         internal string[] Loaded()
         {
-            string maps = File.ReadAllText($"/proc/{Running.ProcessId}/maps");
+            string maps = Running.MappedFiles();
             return Array.FindAll(Assemblies, name => maps.Contains(name, StringComparison.Ordinal));
         }
 

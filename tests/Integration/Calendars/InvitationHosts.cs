@@ -60,6 +60,8 @@ public sealed class InvitationHosts : IDisposable
         AddWebListener(settings);
         _hosts.Connect(settings);
         settings.Root["Outbound"]!["MaxRecipientsPerUserAndHour"] = 20;
+        // The hourly count starts again at a full hour, which a test may cross.
+        settings.Root["Outbound"]!["MaxRecipientsPerUserAndDay"] = 20;
         return Node.Start(settings);
     }
 

@@ -51,6 +51,7 @@ public sealed class ActiveDirectoryTests(DirectoryNode node) : IClassFixture<Dir
         Assert.Equal(["ann@smith.test"], node.Targets("a.lee@smith.test"));
         Assert.Equal(["ann@smith.test"], node.Targets("old@smith.test"));
         Assert.Equal("550", node.Rcpt("voice@smith.test"));
+        CheckRenamedGroup(samba);
         Assert.Equal("OK", node.Login("ann@smith.test", Password));
         Assert.Equal("AUTHENTICATIONFAILED", node.Login("ann@smith.test", "wrong"));
 
@@ -68,11 +69,22 @@ public sealed class ActiveDirectoryTests(DirectoryNode node) : IClassFixture<Dir
         samba.Manage("user", "enable", "ann");
         node.Set("smith", new
         {
-            userFilter = "(&(objectClass=user)(memberOf:1.2.840.113556.1.4.1941:=CN=Sales,CN=Users,DC=smith,DC=test)"
+            userFilter = "(&(objectClass=user)(memberOf:1.2.840.113556.1.4.1941:=CN=Retail,CN=Users,DC=smith,DC=test)"
                 + "(!userAccountControl:1.2.840.113556.1.4.803:=2))",
         });
         Assert.Equal("", node.Problem("smith"));
         Assert.Equal("OK", node.Login("ann@smith.test", Password));
+    }
+
+    /// <summary>The group keeps its members and its restriction under the name Retail.</summary>
+    private void CheckRenamedGroup(Samba samba)
+    {
+        Assert.Equal(["ann@smith.test", "bob@smith.test"], node.Members("smith", "Sales"));
+        node.Call(HttpMethod.Patch, "tenants/smith/groups/Sales", new { writers = "members" });
+        samba.Change("dn: CN=Sales,BASE\nchangetype: modrdn\nnewrdn: CN=Retail\ndeleteoldrdn: 1");
+        node.Sync("smith");
+        Assert.Equal(["ann@smith.test", "bob@smith.test"], node.Members("smith", "Retail"));
+        Assert.Equal("550", node.Rcpt("sales@smith.test"));
     }
 
     private static string User(string name, string account, string more = "") =>

@@ -34,9 +34,18 @@ public sealed class DirectoryDialectTests(DirectoryNode node) : IClassFixture<Di
             (node.Rcpt("info@shared.test"), node.Rcpt("room@shared.test"), node.Rcpt("left@shared.test")));
         Assert.Equal(Refused, node.Login("info@shared.test", phone));
         Assert.Empty(node.Sync("shared").GetProperty("changes").EnumerateArray());
+        node.Call(HttpMethod.Put, "shared-mailboxes/info@shared.test/members/anyone", new { read = true });
+        Assert.Single(Members("info"));
+        Assert.Empty(Members("room"));
         Serve(server, User("info", "shared"), User("room", "shared"));
         node.Sync("shared");
         Assert.Equal("OK", node.Login("info@shared.test", phone));
+        Serve(server, User("info", "shared", Disabled, "msExchRecipientTypeDetails: 4"), User("room", "shared"));
+        node.Sync("shared");
+        Assert.Empty(Members("info"));
+
+        JsonElement.ArrayEnumerator Members(string name) =>
+            node.Call(HttpMethod.Get, $"shared-mailboxes/{name}@shared.test").GetProperty("members").EnumerateArray();
     }
 
     [Fact]

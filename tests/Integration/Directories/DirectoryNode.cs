@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Security.Cryptography;
@@ -105,6 +104,9 @@ public sealed class DirectoryNode : IAsyncDisposable
     internal string[] Targets(string alias) =>
         Call(HttpMethod.Get, $"aliases/{alias}").GetProperty("targets").Deserialize<string[]>()!;
 
+    internal string[] Members(string tenant, string group) =>
+        Call(HttpMethod.Get, $"tenants/{tenant}/groups/{group}").GetProperty("members").Deserialize<string[]>()!;
+
     internal JsonElement Call(HttpMethod method, string path, object? body = null)
     {
         using HttpRequestMessage request =
@@ -119,12 +121,8 @@ public sealed class DirectoryNode : IAsyncDisposable
     internal Task<string> MetricsAsync() =>
         _http.GetStringAsync(new Uri(Running.Http, "metrics"), TestContext.Current.CancellationToken);
 
-    internal ToolResult Command(string? input, params string[] words)
-    {
-        ProcessStartInfo start = new(Programs.MailCluster, [.. words, "--config", Running.Configuration]);
-        start.Environment["MAILCLUSTER_ADMIN_URL"] = Running.Http.ToString();
-        return Tool.Try(start, input);
-    }
+    internal ToolResult Command(string? input, params string[] words) =>
+        AdminCommand.TryWithInput(Running, input, words);
 
     public async ValueTask DisposeAsync()
     {

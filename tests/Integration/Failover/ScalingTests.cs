@@ -30,6 +30,11 @@ public sealed class ScalingTests(ITestOutputHelper output)
         output.WriteLine($"MAILCLUSTER_SEED={Seed}");
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users + Watched, Configure, running: 1);
         cluster.Settings(1).SeedUsers = 0;
+        for (int node = 2; node <= Nodes; node++)
+        {
+            cluster.Settings(node).HasOwnProcess = true; // a node that joins under load has compiled nothing yet
+        }
+
         ClusterLoad load = new(cluster, Seed, Users);
         using (Idlers idlers = new(cluster, messages: 0))
         {

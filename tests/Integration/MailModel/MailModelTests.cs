@@ -60,6 +60,7 @@ public sealed class MailModelTests
         Count("sent", result.Sent.Count);
         Count("archived here", result.Archived.Count(mail => mail.Sender is null));
         Count("archived elsewhere", result.Archived.Count(mail => mail.Sender is not null));
+        Count("in Sent folders", result.InSentFolders.Count);
         Count("queued", result.Queued.Count);
         Count("rewritten", result.Sent.Count(mail => mail.Sender!.StartsWith("SRS", StringComparison.Ordinal)));
         Count("replies", result.Sent.Count(mail => mail.Fields("Auto-Submitted").Any() && mail.Mentions("text-of-")));

@@ -16,6 +16,20 @@ internal enum ModelScript
     Failing,
 }
 
+/// <summary>Says whether bob is a shared mailbox, and which rights ann has as its member.</summary>
+internal enum ModelMembership
+{
+    NotShared,
+    Writes,
+    Sends,
+
+    /// <summary>Ann may send, and the mailbox gets a copy of her mail.</summary>
+    SendsWithCopy,
+
+    /// <summary>Like <see cref="SendsWithCopy"/>, but ann has the right through a group.</summary>
+    GroupSendsWithCopy,
+}
+
 internal sealed class ModelUser(ModelTenant tenant, string name)
 {
     public ModelTenant Tenant => tenant;
@@ -45,6 +59,10 @@ internal sealed class ModelUser(ModelTenant tenant, string name)
 
     public string? Blocks { get; set; }
 
+    /// <summary>The shared mailbox as which this user may send, or null.</summary>
+    public ModelUser? SendsAs =>
+        tenant.Membership >= ModelMembership.Sends && this == tenant.Users[0] ? tenant.Users[1] : null;
+
     /// <summary>The user is suspended after the first round of traffic.</summary>
     public bool WillBeSuspended { get; set; }
 
@@ -72,6 +90,11 @@ internal sealed class ModelTenant(ModelHost host, char letter)
     /// <summary>The targets of each alias in the main domain, by local part. The catch-all is "*".</summary>
     public SortedDictionary<string, string[]> Aliases { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The address of a group whose only member is ann. Its entry in <see cref="Aliases"/> says so.</summary>
+    public string Staff => $"staff@{Domain}";
+
+    public string StaffWriters => ((host.Seed + letter) % 3) switch { 0 => "anybody", 1 => "tenant", _ => "members" };
+
     public bool HasRelayHost { get; set; }
 
     /// <summary>The tenant's script sends a copy of all mail to <see cref="Archive"/>.</summary>
@@ -89,6 +112,8 @@ internal sealed class ModelTenant(ModelHost host, char letter)
         _ => null,
     };
 
+    public ModelMembership Membership => (ModelMembership)Math.Max(0, ((host.Seed + letter) % 7) - 2);
+
     /// <summary>The remote address that only this tenant's aliases name.</summary>
     public string FarAddress => $"alias-{letter}@{host.FarDomain}";
 
@@ -99,7 +124,7 @@ internal sealed class ModelTenant(ModelHost host, char letter)
 
     public override string ToString() =>
         $"{Domain}: wildcard={WildcardTarget} relay={HasRelayHost} archive={HasArchive} vault={Vault} limit={Limit} "
-        + $"suspended later={WillBeSuspended}"
+        + $"membership={Membership} staff={StaffWriters} suspended later={WillBeSuspended}"
         + string.Concat(Aliases.Select(alias => $"\n  alias {alias.Key}: {string.Join(' ', alias.Value)}"))
         + string.Concat(Users.Select(user => $"\n  {user}"));
 }
@@ -157,6 +182,7 @@ internal sealed class ModelHost
         };
 
         tenant.Aliases["info"] = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Target()).Distinct()];
+        tenant.Aliases["staff"] = [tenant.Users[0].Address];
         tenant.WildcardTarget = random.Pick([null, null, tenant.Domain, FarDomain]);
         tenant.HasArchive = random.Chance(20);
         tenant.Limit = random.Chance(35) ? random.Next(1, 3) : null;

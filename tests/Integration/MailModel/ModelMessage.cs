@@ -33,6 +33,10 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
     /// <summary>The user who logs in, or null.</summary>
     public ModelUser? User { get; private init; }
 
+    /// <summary>Every second message of a member is sent from a login that opens the shared mailbox.</summary>
+    public string? LoginName => User?.SendsAs is { WillBeSuspended: false } shared && number % 2 == 1
+        ? $"{shared.Address}*{User.Address}" : User?.Address;
+
     /// <summary>The envelope sender. It is empty for the null sender.</summary>
     public string Sender { get; private set; } = "";
 
@@ -116,7 +120,7 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         };
 
     public override string ToString() =>
-        $"{Token} by {Client} {User?.Address} MAIL <{Sender}> From {From} RCPT {string.Join(' ', Recipients)} "
+        $"{Token} by {Client} {LoginName} MAIL <{Sender}> From {From} RCPT {string.Join(' ', Recipients)} "
         + $"forged Delivered-To={ForgesDeliveredTo} second round={isSecondRound}: {string.Join(" | ", Replies)}";
 
     private string PickName(Random random)
@@ -145,7 +149,8 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         {
             < 8 => random.Pick(tenant.Users).Address,
             8 => $"{random.Pick(tenant.Users).Name}+news@{tenant.Domain}",
-            < 13 => $"info@{tenant.Domain}",
+            < 12 => $"info@{tenant.Domain}",
+            12 => tenant.Staff,
             13 => $"dan@{tenant.Domain}",
             14 => $"{random.Pick(["ann", "info", "eve"])}@{tenant.WildcardDomain}",
             15 => $"{random.Pick(OddLocalParts)}@{random.Pick([tenant.WildcardDomain, tenant.Domain])}",

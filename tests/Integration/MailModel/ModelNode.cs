@@ -147,7 +147,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
 
         Assert.True(await AskAsync(null) && await AskAsync("EHLO client.test"), message.ToString());
         message.Replies.Clear();
-        string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{message.User?.Address}\0{Password}"));
+        string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{message.LoginName}\0{Password}"));
         if ((message.User is not null && !await AskAsync($"AUTH PLAIN {login}"))
             || !await AskAsync($"MAIL FROM:<{message.Sender}>"))
         {

@@ -23,6 +23,7 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
             }
 
             CheckOutcomes(message, reach);
+            CheckSentFolders(message);
             foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Vault is not null))
             {
                 CheckVault(message, tenant, reach);
@@ -67,7 +68,21 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         message.SrsOwner is { } owner ? _routes.Reach(owner) : message.Accepted.SelectMany(_routes.Reach);
 
     private bool IsProved(ModelMessage message, string address) =>
-        message.Client == ModelClient.Host || (message.User is { } user && _routes.MayUse(user, address));
+        message.Client == ModelClient.Host || (message.User is { } user
+            && _routes.MayUse(user, address, asMember: user.SendsAs is { } shared && !IsSuspended(message, shared)));
+
+    private void CheckSentFolders(ModelMessage message)
+    {
+        string[] expected =
+            message is { Accepted.Count: > 0, User: { SendsAs: { } shared } user }
+            && user.Tenant.Membership >= ModelMembership.SendsWithCopy && !IsSuspended(message, shared)
+            && _routes.Owns(shared, message.From) && !_routes.Owns(user, message.From) ? [shared.Address] : [];
+        SeenMail[] copies = [.. result.InSentFolders.Where(mail => mail.Mentions(message.Token))];
+        Require(
+            copies.Select(mail => mail.Recipient).SequenceEqual(expected),
+            "I9: a Sent folder gets one copy of the mail that members send as its mailbox, and nothing else",
+            string.Join('\n', copies.AsEnumerable()));
+    }
 
     private void CheckReplies(ModelMessage message)
     {
@@ -76,6 +91,14 @@ internal sealed class ModelOracle(ModelHost host, ModelResult result)
         {
             Require(message.Accepted.Count == 0, "I13: a suspended user cannot send", null);
             return;
+        }
+
+        foreach (ModelTenant tenant in host.Tenants.Where(tenant => message.Accepted.Contains(tenant.Staff)))
+        {
+            Require(
+                tenant.StaffWriters == "anybody" || (message.User is { } writer && writer.Tenant == tenant
+                    && (tenant.StaffWriters == "tenant" || writer == tenant.Users[0])),
+                "I12: a restricted group accepts only a login of its writers", tenant.Staff);
         }
 
         string[] remote = [.. message.Recipients.Where(to => ModelRoutes.DomainOf(to) == host.FarDomain)];

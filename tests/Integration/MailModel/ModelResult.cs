@@ -12,6 +12,8 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 
     public bool IsInInbox { get; init; }
 
+    public bool IsInSentFolder { get; init; }
+
     /// <summary>The domains that have signed the message.</summary>
     public IEnumerable<string> Signers =>
         Fields("DKIM-Signature").Select(value => SigningDomain().Match(value).Groups[1].Value);
@@ -63,4 +65,7 @@ internal sealed record ModelResult(
 {
     /// <summary>The mail for each <see cref="ModelTenant.Vault"/>, which is in neither of the other lists.</summary>
     public List<SeenMail> Archived { get; init; } = [];
+
+    /// <summary>The mail in Sent folders, which is not in <see cref="Stored"/>.</summary>
+    public List<SeenMail> InSentFolders { get; init; } = [];
 }

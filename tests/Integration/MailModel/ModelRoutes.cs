@@ -42,8 +42,13 @@ internal sealed partial class ModelRoutes(ModelHost host)
     public IEnumerable<Destination> ReachFrom(ModelUser user) => Follow(new(user.Address, [], user), []);
 
     /// <summary>Forwarding and the aliases of other tenants neither give nor take the right to an address.</summary>
-    public bool MayUse(ModelUser user, string address) => address.Length == 0 || address == user.Grant
-        || Expand(address, [], user.Tenant).Any(found => found.Mailbox == user);
+    /// <param name="asMember">False if the user's shared mailbox is suspended.</param>
+    public bool MayUse(ModelUser user, string address, bool asMember = true) => address.Length == 0
+        || address == user.Grant || Owns(user, address)
+        || (asMember && user.SendsAs is { } shared && Owns(shared, address));
+
+    public bool Owns(ModelUser user, string address) =>
+        Expand(address, [], user.Tenant).Any(found => found.Mailbox == user);
 
     private IEnumerable<Destination> Follow(Destination found, ImmutableHashSet<ModelUser> visited)
     {

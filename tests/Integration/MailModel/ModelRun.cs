@@ -57,7 +57,9 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         List<SeenMail> archived = [.. sent.Concat(stored).Where(IsArchived)];
         sent.RemoveAll(IsArchived);
         stored.RemoveAll(IsArchived);
-        return new(_messages, sent, stored, queued, trace) { Archived = archived };
+        List<SeenMail> inSentFolders = stored.FindAll(mail => mail.IsInSentFolder);
+        stored.RemoveAll(mail => mail.IsInSentFolder);
+        return new(_messages, sent, stored, queued, trace) { Archived = archived, InSentFolders = inSentFolders };
     }
 
     private static string ScriptOf(ModelUser user) =>
@@ -98,6 +100,28 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         {
             await SetUpAsync(user);
         }
+
+        foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Membership != ModelMembership.NotShared))
+        {
+            await ShareAsync(tenant);
+        }
+    }
+
+    private async Task ShareAsync(ModelTenant tenant)
+    {
+        (string path, string member) = ($"shared-mailboxes/{tenant.Users[1].Address}", tenant.Users[0].Address);
+        await node.CallAsync(HttpMethod.Post, $"{path}/convert");
+        await node.CallAsync(
+            HttpMethod.Patch, path, new { copySent = tenant.Membership != ModelMembership.Sends });
+        if (tenant.Membership == ModelMembership.GroupSendsWithCopy)
+        {
+            await node.CallAsync(
+                HttpMethod.Post, $"tenants/{tenant.Domain}/groups", new { name = "team", members = new[] { member } });
+            member = "$team";
+        }
+
+        await PutAsync(
+            $"{path}/members/{member}", new { write = true, send = tenant.Membership >= ModelMembership.Sends });
     }
 
     private async Task SetUpAsync(ModelTenant tenant)
@@ -107,8 +131,16 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             await PutAsync($"domains/{tenant.Domain}/relay", new { hosts = (string[])[node.RelayHost] });
         }
 
+        await node.CallAsync(
+            HttpMethod.Post, $"tenants/{tenant.Domain}/groups",
+            new
+            {
+                name = "staff", address = tenant.Staff, writers = tenant.StaffWriters,
+                members = tenant.Aliases["staff"],
+            });
+
         // Only an import accepts an alias that names itself, as Postfix's tables do to keep a copy.
-        var aliases = tenant.Aliases.Select(
+        var aliases = tenant.Aliases.Where(alias => alias.Key != "staff").Select(
             alias => new { address = $"{alias.Key}@{tenant.Domain}", targets = alias.Value });
         HttpContent imported =
             await node.CallAsync(HttpMethod.Post, "imports", new { users = Array.Empty<object>(), aliases });
@@ -263,6 +295,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
                 found.Add(new($"{name}@{domain}", null, await reader.ReadToEndAsync(Cancelled))
                 {
                     IsInInbox = folder.Length == 0,
+                    IsInSentFolder = folder is [".Sent"],
                 });
             }
         }

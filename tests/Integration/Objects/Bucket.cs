@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -31,15 +30,6 @@ internal sealed class Bucket : IDisposable
         + "--b\r\nContent-Type: application/pdf\r\nContent-Transfer-Encoding: base64\r\n\r\n"
         + Convert.ToBase64String(RandomNumberGenerator.GetBytes(octets), Base64FormattingOptions.InsertLineBreaks)
         + "\r\n--b--\r\n";
-
-    /// <summary>Runs a command against a node. It may fail.</summary>
-    public static ToolResult Try(Node node, params string[] words) => Tool.Try(Command(node, words), null);
-
-    public static ProcessStartInfo Command(Node node, params string[] words) =>
-        new(Programs.MailCluster, [.. words, "--config", node.Configuration])
-        {
-            Environment = { ["MAILCLUSTER_ADMIN_URL"] = node.Http.ToString() },
-        };
 
     public static JsonElement Json(Node node, params string[] words) =>
         JsonElement.Parse(node.Admin([.. words, "--json"]));

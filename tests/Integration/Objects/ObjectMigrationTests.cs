@@ -45,7 +45,7 @@ public sealed class ObjectMigrationTests
         Ledger ledger = new();
         UnderLoad(cluster, ledger, seed: 1, node =>
         {
-            ProcessStartInfo throttled = Bucket.Command(node, "store", "move", "--to", "objects", "--rate", "64K");
+            ProcessStartInfo throttled = AdminCommand.Start(node, "store", "move", "--to", "objects", "--rate", "64K");
             using (Process slow = Process.Start(throttled)!)
             {
                 Until.True(() => Bucket.Metric(node, "moved_total") is not (null or "0"), "the move has begun");

@@ -44,7 +44,8 @@ public sealed class ObjectStoreTests : IDisposable
         Assert.Equal(("0", "2"), (Bucket.Metric(node, "writable"), Bucket.Metric(node, "fallbacks_total")));
         Assert.Contains("Connection refused", node.Admin("store", "status"), StringComparison.Ordinal);
         AssertOnlyBodiesAreOutOfReach(node, imap);
-        Assert.NotEqual(0, Bucket.Try(node, "export", "mailbox", Node.User(1), _workplace.File("export")).ExitCode);
+        Assert.NotEqual(
+            0, AdminCommand.Try(node, "export", "mailbox", Node.User(1), _workplace.File("export")).ExitCode);
 
         _bucket.Server.Start();
         Until.True(() => Bucket.Metric(node, "moved_total") == "2", "both bodies are moved", state: () => node.Log);
@@ -110,8 +111,8 @@ public sealed class ObjectStoreTests : IDisposable
         {
             AssertHas(copy, mail);
             Assert.Contains("restored or moved copy", copy.Log, StringComparison.Ordinal);
-            Assert.Equal(1, Bucket.Try(copy, "store", "audit", "--delete-orphans").ExitCode);
-            Assert.Contains("add --force", Bucket.Try(copy, "store", "claim").Output, StringComparison.Ordinal);
+            Assert.Equal(1, AdminCommand.Try(copy, "store", "audit", "--delete-orphans").ExitCode);
+            Assert.Contains("add --force", AdminCommand.Try(copy, "store", "claim").Output, StringComparison.Ordinal);
             Assert.True(Bucket.Json(copy, "store", "claim", "--force").GetProperty("writable").GetBoolean());
             Assert.Contains("orphaned", copy.Admin("store", "audit", "--delete-orphans"), StringComparison.Ordinal);
             Assert.Equal(0, copy.Stop());

@@ -30,7 +30,7 @@ public sealed class SlowListingTests
         };
         using Node node = Node.Start(settings);
 
-        ToolResult audit = Bucket.Try(node, "store", "audit", "--quick");
+        ToolResult audit = AdminCommand.Try(node, "store", "audit", "--quick");
 
         Assert.True(audit.ExitCode == 0, audit.Output);
         Assert.DoesNotContain("did not answer", node.Log, StringComparison.Ordinal);

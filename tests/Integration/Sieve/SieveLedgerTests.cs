@@ -56,7 +56,10 @@ public sealed partial class SieveLedgerTests(ITestOutputHelper output)
         Parallel.For(
             1, Users + 1, user => cluster.Admin(1, "sieve", "put", Node.User(user), scripts[user % 2], "--activate"));
         Ledger ledger = new();
-        Senders senders = new((client, attempt) => cluster.Any(client + attempt), ledger, Users, Seed);
+        Senders senders = new((client, attempt) => cluster.Any(client + attempt), ledger, Users, Seed)
+        {
+            Pause = cluster.PaceClient,
+        };
         senders.Start();
         foreach (int node in (int[])[1, 2])
         {

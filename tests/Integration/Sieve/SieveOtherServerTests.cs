@@ -41,7 +41,10 @@ public sealed class SieveOtherServerTests
         Until.True(() => node.Mailbox(1).Count == 2, "the message that came back is kept, and the user is told");
         Assert.Contains(node.Mailbox(1), mail => mail.Text.Contains("came back", StringComparison.Ordinal));
         Assert.Contains(node.Mailbox(1), mail => mail.Text.Contains("mail is delayed", StringComparison.Ordinal));
-        Assert.Contains("forwarding limit is reached", node.Admin("queue", "list", "--json"), StringComparison.Ordinal);
+        Until.True(
+            () => node.Admin("queue", "list", "--json")
+                .Contains("forwarding limit is reached", StringComparison.Ordinal),
+            "the queue gives the reason for the delay");
         Assert.Single(far.Taken);
         node.Admin("sending", "set", "--user", Node.User(1), "--forward-per-day", "inherit");
         node.Admin("queue", "retry", "--all");

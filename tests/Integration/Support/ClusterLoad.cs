@@ -17,12 +17,12 @@ internal sealed class ClusterLoad
         _cluster = cluster;
         Senders = new Senders((client, attempt) => WaitForNode(client + attempt), _ledger, _users, seed)
         {
-            Pause = Pause,
+            Pause = cluster.PaceClient,
         };
         Readers = new Readers(
             (client, attempt) =>
             {
-                Pause();
+                cluster.PaceClient();
                 return WaitForNode(client + attempt);
             },
             _ledger, _users / 2, seed);
@@ -66,17 +66,5 @@ internal sealed class ClusterLoad
         }
 
         return _cluster.Any(client);
-    }
-
-    /// <summary>
-    /// Slows the clients while a node is starting. At full speed they would leave it almost no CPU time on two cores.
-    /// </summary>
-    private void Pause()
-    {
-        if (_cluster.IsStartingNode)
-        {
-            using ManualResetEventSlim never = new(initialState: false, spinCount: 0);
-            never.Wait(TimeSpan.FromMilliseconds(500));
-        }
     }
 }

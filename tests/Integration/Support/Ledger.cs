@@ -133,7 +133,9 @@ internal sealed partial class Ledger
 /// <returns>The node, or null to stop the client.</returns>
 internal delegate Node? NodeChoice(int client, int attempt);
 
-/// <summary>Twenty clients that send without a pause until they are told to stop or the server is gone.</summary>
+/// <summary>
+/// Twenty clients that send until they are stopped or the server is gone. They pause only after a failure.
+/// </summary>
 internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int seed)
 {
     private const int Count = 20;
@@ -227,6 +229,7 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
             catch (Exception exception) when (exception is IOException or System.Net.Sockets.SocketException)
             {
                 // Continue with the next attempt, if there is one.
+                ClientPause.BeforeRetry();
             }
         }
     }
@@ -312,5 +315,6 @@ internal sealed class Senders(NodeChoice nodes, Ledger ledger, int users, int se
     {
         Interlocked.Increment(ref _refused);
         _refusals.AddOrUpdate($"{at}: {reply.TrimEnd()}", 1, static (_, count) => count + 1);
+        ClientPause.BeforeRetry();
     }
 }

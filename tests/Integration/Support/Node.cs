@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>A running node: the real program in its own process.</summary>
+/// <summary>A running node: the real program, in a process that runs no other node meanwhile.</summary>
 internal sealed partial class Node : IDisposable
 {
     private const int SignalHangUp = 1;
@@ -21,39 +21,28 @@ internal sealed partial class Node : IDisposable
     private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(60);
 
     private readonly NodeSettings _settings;
+    private readonly NodeProcess _host;
     private readonly Process _process;
     private readonly StringBuilder _log = new();
     private Dictionary<string, List<IPEndPoint>> _endpoints = [];
     private volatile bool _isDisposed;
 
-    private Node(NodeSettings settings)
+    /// <summary>Whether the test has paused the process or told it to end.</summary>
+    private volatile bool _isDisturbed;
+
+    private Node(NodeSettings settings, bool mayShare)
     {
         _settings = settings;
         Configuration = settings.WriteConfiguration();
-        List<string> words =
+        string[] arguments =
         [
-            .. settings.Wrapper, .. settings.Command ?? [settings.Program, "serve"], "--config", Configuration,
-            "--ready-file", ReadyFile,
+            "--config", Configuration, "--ready-file", ReadyFile,
             .. settings.SeedUsers > 0
                 ? new[] { "--seed-users", settings.SeedUsers.ToString(CultureInfo.InvariantCulture) } : [],
             .. settings.MoreArguments,
         ];
-        ProcessStartInfo start = new(words[0], words.Skip(1))
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = settings.Workplace.Folder,
-        };
-        // run-suite.sh turns this off for the test process, but a node profiles itself as shipped.
-        start.Environment.Remove("DOTNET_TieredPGO");
-        foreach ((string name, string value) in settings.Environment)
-        {
-            start.Environment[name] = value;
-        }
-
-        _process = new Process { StartInfo = start };
-        _process.OutputDataReceived += (_, line) => Append(line.Data);
-        _process.ErrorDataReceived += (_, line) => Append(line.Data);
+        _host = NodeProcess.Run(settings, mayShare, arguments, Append);
+        _process = _host.Process;
     }
 
     public string Configuration { get; }
@@ -84,11 +73,11 @@ internal sealed partial class Node : IDisposable
 
     public static Node Start(NodeSettings settings)
     {
-        Node node = new(settings);
+        File.Delete(settings.Workplace.File("ready"));
+        Node node = new(settings, settings.MayShareProcess);
         try
         {
-            File.Delete(node.ReadyFile);
-            node.Launch();
+            settings.WhileStarting?.Invoke(node);
             Until.True(() => File.Exists(node.ReadyFile) || node._process.HasExited, "the node is ready",
                 settings.LongestStart);
             Assert.True(File.Exists(node.ReadyFile), $"The node ended before it was ready:\n{node.Log}");
@@ -105,8 +94,7 @@ internal sealed partial class Node : IDisposable
     /// <summary>Runs a node whose start is expected to fail, and waits for it to exit.</summary>
     public static ToolResult Refused(NodeSettings settings)
     {
-        using Node node = new(settings);
-        node.Launch();
+        using Node node = new(settings, mayShare: false);
         Assert.True(node._process.WaitForExit(settings.LongestStart), $"It went on running:\n{node.Log}");
         node._process.WaitForExit();
         Assert.False(File.Exists(node.ReadyFile), "It said that it was ready.");
@@ -146,9 +134,7 @@ internal sealed partial class Node : IDisposable
     /// <summary>Runs a mailcluster command against this node and expects exit code 0.</summary>
     public string Admin(params string[] words)
     {
-        ProcessStartInfo start = new(Programs.MailCluster, [.. words, "--config", Configuration]);
-        start.Environment["MAILCLUSTER_ADMIN_URL"] = Http.ToString();
-        ToolResult result = Tool.Try(start, null);
+        ToolResult result = AdminCommand.Try(this, words);
         Assert.True(result.ExitCode == 0, $"mailcluster {string.Join(' ', words)}: {result.ExitCode}\n{result.Output}");
         return result.Output;
     }
@@ -189,14 +175,18 @@ internal sealed partial class Node : IDisposable
     /// <summary>Returns a value from /proc/PID/status, such as VmRSS or VmHWM, in KiB.</summary>
     public long Memory(string line)
     {
-        string found = File.ReadLines($"/proc/{ProcessId}/status")
+        string found = File.ReadLines(ProcessFile("status"))
             .First(text => text.StartsWith(line + ":", StringComparison.Ordinal));
         return long.Parse(Digits().Match(found).ValueSpan, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Resets the peak memory figure, VmHWM.</summary>
-    public void ResetPeakMemory() => File.WriteAllText($"/proc/{ProcessId}/clear_refs", "5");
+    public void ResetPeakMemory() => File.WriteAllText(ProcessFile("clear_refs"), "5");
 
+    /// <summary>Returns the process's memory map, which names every assembly that it has loaded.</summary>
+    public string MappedFiles() => File.ReadAllText(ProcessFile("maps"));
+
+    /// <summary>Ends the node by a quick drain or by SIGKILL. To test either, call Stop or KillNow.</summary>
     public void Dispose()
     {
         if (_isDisposed)
@@ -204,24 +194,20 @@ internal sealed partial class Node : IDisposable
             return;
         }
 
-        if (ProcessId != 0 && !_process.HasExited)
-        {
-            Signal(SignalKill);
-        }
-
-        try
-        {
-            _process.Kill(entireProcessTree: true);
-        }
-        catch (InvalidOperationException)
-        {
-            // The process was never started, or has already exited.
-        }
-
         KeepLog();
         // Client threads may still ask whether the node has exited.
         _isDisposed = true;
-        _process.Dispose();
+        if (ProcessId != 0 && !_isDisturbed && _host.TryKeep())
+        {
+            return;
+        }
+
+        if (ProcessId != 0 && !_process.HasExited)
+        {
+            _ = Kill(ProcessId, SignalKill);
+        }
+
+        _host.Dispose();
     }
 
     /// <summary>
@@ -238,7 +224,7 @@ internal sealed partial class Node : IDisposable
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_LOGS") is { Length: > 0 } folder)
         {
             Directory.CreateDirectory(folder);
-            File.WriteAllText(Path.Combine(folder, $"node-{ProcessId}.log"), Log);
+            File.WriteAllText(Path.Combine(folder, $"node-{ProcessId}-{_host.Nodes}.log"), Log);
         }
     }
 
@@ -253,24 +239,28 @@ internal sealed partial class Node : IDisposable
                 .ToList());
     }
 
-    private void Launch()
+    private void Signal(int signal)
     {
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        if (signal != SignalHangUp)
+        {
+            _isDisturbed = signal != SignalContinue;
+        }
+
+        Assert.Equal(0, Kill(ProcessId == 0 ? _process.Id : ProcessId, signal));
     }
 
-    private void Signal(int signal) =>
-        Assert.Equal(0, Kill(ProcessId, signal));
-
-    private void Append(string? line)
+    private string ProcessFile(string name)
     {
-        if (line is not null)
+        Assert.False(_host.IsShared, $"A test of the process itself must set {nameof(NodeSettings.HasOwnProcess)}.");
+        return $"/proc/{ProcessId}/{name}";
+    }
+
+    private void Append(string line)
+    {
+        lock (_log)
         {
-            lock (_log)
-            {
-                _log.Append(line).Append('\n');
-            }
+            _log.Append(line).Append('\n');
         }
     }
 

@@ -16,11 +16,12 @@ internal sealed class NodeCluster : IDisposable
     private readonly Workplace[] _places;
     private readonly NodeSettings[] _settings;
     private readonly Node?[] _nodes;
+    private int _starting;
 
     private NodeCluster(int nodes, int users, bool hasStandby, bool isLoopback)
     {
         Users = users;
-        Network = new NodeNetwork(nodes, isLoopback);
+        Network = NodeNetwork.Borrow(nodes, isLoopback);
         Database = new PostgresServer($"listen_addresses = '127.0.0.1,{Network.Database}'");
         Database.Admit("198.18.0.0/15");
         string connection = Database.NewDatabaseAsync().GetAwaiter().GetResult()
@@ -87,20 +88,30 @@ internal sealed class NodeCluster : IDisposable
 
     public NodeSettings Settings(int node) => _settings[node - 1];
 
-    /// <summary>True while a node has been started but is not ready yet.</summary>
-    public bool IsStartingNode { get; private set; }
+    /// <summary>
+    /// Clients call this between messages. It slows them while a node is starting, because at full speed they would
+    /// leave it almost no CPU time on two cores.
+    /// </summary>
+    public void PaceClient()
+    {
+        if (Volatile.Read(ref _starting) > 0)
+        {
+            using ManualResetEventSlim never = new(initialState: false, spinCount: 0);
+            never.Wait(TimeSpan.FromMilliseconds(500));
+        }
+    }
 
     public void StartNode(int node)
     {
         _nodes[node - 1]?.Dispose();
-        IsStartingNode = true;
+        Interlocked.Increment(ref _starting);
         try
         {
             _nodes[node - 1] = Node.Start(Settings(node));
         }
         finally
         {
-            IsStartingNode = false;
+            Interlocked.Decrement(ref _starting);
         }
     }
 
@@ -157,17 +168,18 @@ internal sealed class NodeCluster : IDisposable
     /// <summary>Returns the number of the node that owns the user's mailbox, according to the database.</summary>
     public int HomeOf(int user)
     {
-        string database = new NpgsqlConnectionStringBuilder(
-            (string)Settings(1).Root["Store"]!["ConnectionString"]!).Database!;
-        object? account = Query($"SELECT id FROM account WHERE folded = '{Node.User(user).Split('@')[0]}'");
+        object? account = Execute($"SELECT id FROM account WHERE folded = '{Node.User(user).Split('@')[0]}'");
         ShardId shard = ShardId.Of(new AccountId((long)account!).Mailbox);
-        object? name = Query(
+        object? name = Execute(
             "SELECT node.name FROM shard JOIN node ON node.id = shard.owner "
                 + $"WHERE shard.cell = {shard.Cell} AND shard.number = {shard.Number}");
         return Enumerable.Range(1, Count).Single(node => NameOf(node) == (string)name!);
-
-        object? Query(string question) => Database.ExecuteAsync(question, database).GetAwaiter().GetResult();
     }
+
+    /// <summary>Runs SQL in the cluster's database, and returns the first value of its result.</summary>
+    public object? Execute(string statement) => Database.ExecuteAsync(
+        statement, new NpgsqlConnectionStringBuilder((string)Settings(1).Root["Store"]!["ConnectionString"]!).Database!)
+        .GetAwaiter().GetResult();
 
     public string Admin(int via, params string[] words) => this[via].Admin(words);
 
@@ -176,11 +188,9 @@ internal sealed class NodeCluster : IDisposable
 
     public void Dispose()
     {
-        foreach (Node? node in _nodes)
-        {
-            node?.Dispose();
-        }
-
+        Network.Heal();
+        Task.WaitAll(_nodes.OfType<Node>().Select(
+            node => Task.Factory.StartNew(node.Dispose, TaskCreationOptions.LongRunning)));
         Standby?.Dispose();
         Database.Dispose();
         Network.Dispose();
@@ -192,9 +202,6 @@ internal sealed class NodeCluster : IDisposable
         _workplace.Dispose();
     }
 
-    /// <summary>
-    /// Calls the admin API directly, because polling with the command line would start many processes.
-    /// </summary>
     private JsonElement Ask(Node node, string path)
     {
         using HttpRequestMessage request = new(HttpMethod.Get, new Uri(node.Http, $"admin/v1/{path}"));
@@ -215,8 +222,13 @@ internal sealed class NodeCluster : IDisposable
             SeedUsers = node == 1 ? Users : 0,
             Wrapper = Network.WrapperOf(node),
             // These nodes live for a minute and share two cores, and the program's early JIT optimization would take a
-            // quarter of both. The values are hexadecimal: 100 ms and 8,192 calls.
-            Environment = { ["DOTNET_TC_CallCountingDelayMs"] = "64", ["DOTNET_TC_CallCountThreshold"] = "2000" },
+            // quarter of both. The values are hexadecimal: 100 ms and 8,192 calls. Profiling would not pay off either.
+            Environment =
+            {
+                ["DOTNET_TC_CallCountingDelayMs"] = "64",
+                ["DOTNET_TC_CallCountThreshold"] = "2000",
+                ["DOTNET_TieredPGO"] = "0",
+            },
         };
         settings.Root["Node"]!["Name"] = NameOf(node);
         settings.Root["Node"]!["AdvertisedAddress"] = $"{address}:{port}";

@@ -8,11 +8,16 @@ namespace MailCluster.Integration.Support;
 /// </summary>
 internal sealed class NodeNetwork : IDisposable
 {
+    /// <summary>The most nodes of a cluster in any test.</summary>
+    private const int LastingNodes = 6;
+
+    private static readonly List<NodeNetwork> Lasting = [];
     private static int s_networks;
 
     private readonly string _name;
     private readonly string _net;
     private readonly int _nodes;
+    private bool _isLent;
 
     /// <param name="isLoopback">Uses 127.0.0.x even as root, so that nodes can reach the test's programs.</param>
     public NodeNetwork(int nodes, bool isLoopback = false)
@@ -46,6 +51,49 @@ internal sealed class NodeNetwork : IDisposable
     /// <summary>The address on which the database listens.</summary>
     public string Database => CanCut ? _net + "254" : "127.0.0.1";
 
+    /// <summary>
+    /// Returns a network that outlasts its cluster, so that the processes in its namespaces can serve the next one.
+    /// </summary>
+    public static NodeNetwork Borrow(int nodes, bool isLoopback)
+    {
+        if (isLoopback || !Environment.IsPrivilegedProcess)
+        {
+            return new NodeNetwork(nodes, isLoopback);
+        }
+
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, LastingNodes);
+        lock (Lasting)
+        {
+            if (Lasting.TrueForAll(network => network._isLent))
+            {
+                Lasting.Add(new NodeNetwork(LastingNodes));
+            }
+
+            NodeNetwork free = Lasting.First(network => !network._isLent);
+            free._isLent = true;
+            return free;
+        }
+    }
+
+    /// <summary>Whether this command prefix only enters a namespace of a borrowed network.</summary>
+    public static bool IsLasting(string[] wrapper)
+    {
+        lock (Lasting)
+        {
+            return Lasting.Exists(network => Enumerable.Range(1, LastingNodes)
+                .Any(node => wrapper.SequenceEqual(network.WrapperOf(node))));
+        }
+    }
+
+    public static void RemoveLasting()
+    {
+        lock (Lasting)
+        {
+            Lasting.ForEach(network => network.Remove());
+            Lasting.Clear();
+        }
+    }
+
     /// <param name="node">The node's number, from 1.</param>
     public string AddressOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{_net}{node}");
 
@@ -78,13 +126,32 @@ internal sealed class NodeNetwork : IDisposable
         }
     }
 
+    /// <summary>Ends every cut.</summary>
+    public void Heal()
+    {
+        for (int node = 1; CanCut && node <= _nodes; node++)
+        {
+            Heal(node);
+        }
+    }
+
+    /// <summary>Removes the network, or gives a borrowed one back.</summary>
     public void Dispose()
     {
-        if (!CanCut)
+        lock (Lasting)
         {
-            return;
+            _isLent = false;
+            if (!CanCut || Lasting.Contains(this))
+            {
+                return;
+            }
         }
 
+        Remove();
+    }
+
+    private void Remove()
+    {
         for (int node = 1; node <= _nodes; node++)
         {
             Tool.Try("ip", null, "netns", "del", NamespaceOf(node));

@@ -72,10 +72,21 @@ internal sealed class NodeSettings
 
     public TimeSpan LongestStart { get; set; } = TimeSpan.FromSeconds(90);
 
+    /// <summary>Runs after the process has been started, before the wait for its ready file.</summary>
+    public Action<Node>? WhileStarting { get; set; }
+
     public List<string> MoreArguments { get; } = [];
 
     /// <summary>Variables to add to the test's own environment.</summary>
     public Dictionary<string, string> Environment { get; } = [];
+
+    /// <summary>Starts a new process, for a test of its start, its exit or its memory.</summary>
+    public bool HasOwnProcess { get; set; }
+
+    /// <summary>Whether a process that has run other nodes can be reused. See <see cref="NodeProcess"/>.</summary>
+    public bool MayShareProcess => !HasOwnProcess && Program == Programs.MailCluster && Command is null
+        && WhileStarting is null && (Wrapper is [] || NodeNetwork.IsLasting(Wrapper))
+        && Environment.Keys.All(name => name.StartsWith("DOTNET_", StringComparison.Ordinal));
 
     public string WriteConfiguration()
     {

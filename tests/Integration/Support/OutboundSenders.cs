@@ -71,6 +71,7 @@ internal sealed class OutboundSenders(NodeCluster cluster, string[] domains, int
                             index => $"{name}r{index}@{domains[random.Next(domains.Length)]}"),
                     ];
                     Send(dialogue, user, name, recipients);
+                    cluster.PaceClient();
                 }
             }
             catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or AuthenticationException)

@@ -57,7 +57,10 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
         {
             for (int attempt = 0; !_stopped && nodes(user, attempt) is { } node; attempt++)
             {
-                Visit(node, user, random);
+                if (!Visit(node, user, random))
+                {
+                    ClientPause.BeforeRetry();
+                }
             }
         }
         catch (Exception exception)
@@ -66,7 +69,8 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
         }
     }
 
-    private void Visit(Node node, int user, Random random)
+    /// <summary>Returns true if the session succeeded and found mail.</summary>
+    private bool Visit(Node node, int user, Random random)
     {
         bool isIn = false;
         string heard = "";
@@ -78,15 +82,16 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
                 || !dialogue.Ask($"PASS {Node.Password(user)}").StartsWith("+OK", StringComparison.Ordinal))
             {
                 // The node refuses the login if it is shutting down or the mailbox has no owner at the moment.
-                return;
+                return false;
             }
 
             isIn = true;
-            heard = Remove(dialogue, user, random);
+            int count = int.Parse(dialogue.Ask("STAT", "+OK").Split(' ')[1], CultureInfo.InvariantCulture);
+            heard = Remove(dialogue, user, count, random);
             if (heard.StartsWith("+OK", StringComparison.Ordinal))
             {
                 Interlocked.Increment(ref _sessions);
-                return;
+                return count > 0;
             }
         }
         catch (Exception exception) when (exception is IOException or SocketException)
@@ -100,12 +105,13 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
             Interlocked.Increment(ref _failed);
             _failures.AddOrUpdate(heard.Trim(), 1, static (_, count) => count + 1);
         }
+
+        return false;
     }
 
     /// <summary>Deletes some messages and returns the reply to QUIT.</summary>
-    private string Remove(Dialogue dialogue, int user, Random random)
+    private string Remove(Dialogue dialogue, int user, int count, Random random)
     {
-        int count = int.Parse(dialogue.Ask("STAT", "+OK").Split(' ')[1], CultureInfo.InvariantCulture);
         List<string> ids = [];
         for (int number = 1; number <= Math.Min(count, 20); number++)
         {

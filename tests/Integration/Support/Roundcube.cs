@@ -124,6 +124,23 @@ internal sealed class Roundcube(IPage page)
             "[...document.querySelectorAll('#filterslist td')].map(cell => cell.innerText.trim())");
     }
 
+    /// <summary>Lets a user read a folder, with the acl plug-in. Returns the grantees that it then lists.</summary>
+    public async Task<string[]> ShareAsync(string folder, string user)
+    {
+        await page.GoToAsync(
+            new Uri(new Uri(page.Url), $"?_task=settings&_action=edit-folder&_mbox={folder}").ToString());
+        await WaitUntilIdleAsync();
+        await page.EvaluateExpressionAsync("rcmail.command('acl-create')");
+        await FillAsync("#acluser", user);
+        await page.EvaluateExpressionAsync("rcmail.command('acl-save')");
+        await WaitUntilIdleAsync();
+
+        // The list of a new page shows what the server has stored.
+        await ReloadAsync();
+        return await page.EvaluateExpressionAsync<string[]>(
+            "[...document.querySelectorAll('#acltable tbody td.user')].map(cell => cell.textContent.trim())");
+    }
+
     private async Task<string[]> ListedAsync()
     {
         await WaitUntilIdleAsync();

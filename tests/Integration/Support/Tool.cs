@@ -10,7 +10,8 @@ internal sealed record ToolResult(int ExitCode, string Output);
 /// <summary>Runs external programs, such as real mail clients.</summary>
 internal static class Tool
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(120);
+    /// <summary>A program that runs for longer is taken to hang. testssl.sh needs minutes on a busy machine.</summary>
+    public static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
 
     /// <summary>
     /// If a program is missing, fails the test for root, who can install it as test.sh does, and skips it for other

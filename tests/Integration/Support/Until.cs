@@ -21,7 +21,9 @@ internal static class Until
                 Assert.Fail($"Waited in vain: {what}{(state is null ? "" : $"\n{state()}")}");
             }
 
-            never.Wait(TimeSpan.FromMilliseconds(15), TestContext.Current.CancellationToken);
+            // Polling takes CPU time from the processes that are waited for, so a long wait polls less often.
+            double pause = Math.Clamp(Stopwatch.GetElapsedTime(start).TotalMilliseconds / 10, 15, 100);
+            never.Wait(TimeSpan.FromMilliseconds(pause), TestContext.Current.CancellationToken);
         }
     }
 }

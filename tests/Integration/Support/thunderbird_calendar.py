@@ -1,9 +1,14 @@
 """Syncs a user's calendar and address book with Thunderbird, which finds them from the server's address alone.
 
-    thunderbird_calendar.py PROFILE CA_FILE PORT USER PASSWORD
+    thunderbird_calendar.py PROFILE CA_FILE PORT USER PASSWORD URL_PART
+
+It uses the calendar and the address book whose URLs contain URL_PART.
 
 Each input line is "COUNT TITLE". Thunderbird syncs until it has COUNT events, adds an event and a card with the title,
-and prints the titles of all events and cards. It runs in a network namespace that leads only to PORT on loopback.
+and prints the titles of all events and cards. With "?" after the title, it instead syncs until COUNT events have that
+title. The title "discover" prints which collections are writable, and the cards of the tenant's address book.
+
+Thunderbird runs in a network namespace that leads only to PORT on loopback.
 """
 import concurrent.futures
 import contextlib
@@ -14,25 +19,44 @@ import socket
 import subprocess
 import sys
 import threading
+from collections.abc import Sequence
 
 from thunderbird import PATIENCE_SECONDS, PREFERENCES, Marionette
 
 CLONE_NEWNET = 0x40000000
 
 SET_UP = """
-const [authority, origin, user, password, done] = arguments;
+const [authority, origin, user, password, part, done] = arguments;
 const load = name => ChromeUtils.importESModule(`resource:///modules/${name}.sys.mjs`);
 (async () => {
   Cc["@mozilla.org/security/x509certdb;1"].getService(Ci.nsIX509CertDB).addCertFromBase64(authority, "C,,");
   const login = Cc["@mozilla.org/login-manager/loginInfo;1"].createInstance(Ci.nsILoginInfo);
   login.init(origin, null, "Calendars and contacts", user, password, "", "");
   await Services.logins.addLoginAsync(login);
-  const [calendar] = await load("CalDavProvider").CalDavProvider.detectCalendars(user, password, origin);
+  const calendars = await load("CalDavProvider").CalDavProvider.detectCalendars(user, password, origin);
+  const calendar = calendars.find(one => one.uri.spec.includes(part));
   calendar.setProperty("cache.enabled", true);
   load("calendar/calUtils").cal.manager.registerCalendar(calendar);
-  const [book] = await load("CardDAVUtils").CardDAVUtils.detectAddressBooks(user, password, origin);
-  book.create().setStringValue("carddav.username", user);
+  const books = await load("CardDAVUtils").CardDAVUtils.detectAddressBooks(user, password, origin);
+  books.find(one => one.url.href.includes(part)).create().setStringValue("carddav.username", user);
   return "ready";
+})().then(done, error => done(`failed: ${error}`));
+"""
+
+DISCOVER = """
+const [origin, user, password, done] = arguments;
+const load = name => ChromeUtils.importESModule(`resource:///modules/${name}.sys.mjs`);
+const modes = all => all.map(one => one.readOnly ? "read-only" : "writable").join(" ");
+(async () => {
+  const calendars = await load("CalDavProvider").CalDavProvider.detectCalendars(user, password, origin);
+  const found = await load("CardDAVUtils").CardDAVUtils.detectAddressBooks(user, password, origin);
+  const books = found.map(one => one.create());
+  const directory = load("CardDAVDirectory").CardDAVDirectory.forFile(books.at(-1).fileName);
+  while (directory.childCards.length == 0) {
+    await new Promise(resolve => setTimeout(resolve, 300));
+  }
+  const addresses = directory.childCards.map(one => one.primaryEmail).sort().join(" ");
+  return `calendars: ${modes(calendars)}; books: ${modes(books)}; directory: ${addresses}`;
 })().then(done, error => done(`failed: ${error}`));
 """
 
@@ -46,10 +70,15 @@ const directory = load("MailServices").MailServices.ab.directories
 const book = load("CardDAVDirectory").CardDAVDirectory.forFile(directory.fileName);
 const events = () => calendar.getItemsAsArray(Ci.calICalendar.ITEM_FILTER_TYPE_EVENT, 0, null, null);
 const pause = () => new Promise(resolve => setTimeout(resolve, 300));
+const titles = async () => (await events()).map(one => one.title).sort();
 (async () => {
-  while ((await events()).length < count) {
+  const awaited = title.endsWith("?") ? title.slice(0, -1) : null;
+  while ((await titles()).filter(one => one == (awaited ?? one)).length < count) {
     calendar.refresh();
     await pause();
+  }
+  if (awaited) {
+    return `events: ${(await titles()).join(" ")}`;
   }
   const event = new (load("CalEvent").CalEvent)();
   event.title = title;
@@ -63,8 +92,8 @@ const pause = () => new Promise(resolve => setTimeout(resolve, 300));
   while (!book.childCards.some(one => one.displayName == title && one.getProperty("_etag", ""))) {
     await pause();
   }
-  const titles = (await events()).map(one => one.title).sort().join(" ");
-  return `events: ${titles}; cards: ${book.childCards.map(one => one.displayName).sort().join(" ")}`;
+  const cards = book.childCards.map(one => one.displayName).sort().join(" ");
+  return `events: ${(await titles()).join(" ")}; cards: ${cards}`;
 })().then(done, error => done(`failed: ${error}`));
 """
 
@@ -77,26 +106,26 @@ def copy(source: socket.socket, target: socket.socket) -> None:
         target.shutdown(socket.SHUT_RDWR)
 
 
-def isolate(port: int) -> None:
-    """Moves this thread and its future children into a new network namespace, and forwards one port out of it."""
+def isolate(port: int, host: str = "127.0.0.1", more: Sequence[int] = ()) -> None:
+    """Moves this thread and its future children into a new network namespace, and forwards the ports out of it."""
     outside = concurrent.futures.ThreadPoolExecutor(1)
     outside.submit(int).result()  # Starts the thread, which stays in the old namespace.
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
         raise SystemExit("A network namespace needs root.")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    listener = socket.create_server(("127.0.0.1", port))
 
-    def forward() -> None:
+    def forward(listener: socket.socket) -> None:
         while True:
             client, _ = listener.accept()
-            server = outside.submit(socket.create_connection, ("127.0.0.1", port)).result()
+            server = outside.submit(socket.create_connection, (host, listener.getsockname()[1])).result()
             for pair in (client, server), (server, client):
                 threading.Thread(target=copy, args=pair, daemon=True).start()
 
-    threading.Thread(target=forward, daemon=True).start()
+    for each in port, *more:
+        threading.Thread(target=forward, args=[socket.create_server(("127.0.0.1", each))], daemon=True).start()
 
 
-def main(profile: pathlib.Path, ca_file: pathlib.Path, port: int, user: str, password: str) -> None:
+def main(profile: pathlib.Path, ca_file: pathlib.Path, port: int, user: str, password: str, part: str) -> None:
     isolate(port)
     profile.mkdir()
     (profile / "user.js").write_text(
@@ -116,13 +145,17 @@ def main(profile: pathlib.Path, ca_file: pathlib.Path, port: int, user: str, pas
                 print(marionette.call("WebDriver:ExecuteAsyncScript", script=script, args=arguments)["value"],
                       flush=True)
 
-            run(SET_UP, authority, f"https://127.0.0.1:{port}", user, password)
+            origin = f"https://127.0.0.1:{port}"
+            run(SET_UP, authority, origin, user, password, part)
             for line in sys.stdin:
                 count, title = line.split()
-                run(STEP, int(count), title)
+                if title == "discover":
+                    run(DISCOVER, origin, user, password)
+                else:
+                    run(STEP, int(count), title)
         finally:
             thunderbird.kill()
 
 
 if __name__ == "__main__":
-    main(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), int(sys.argv[3]), sys.argv[4], sys.argv[5])
+    main(pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), int(sys.argv[3]), *sys.argv[4:7])

@@ -148,18 +148,21 @@ public sealed class ConsoleSessionTests(ConsoleSite site) : IClassFixture<Consol
     public async Task The_console_is_loaded_at_its_first_request_and_shows_the_providers_name_and_logo()
     {
         const string Logo = "<svg xmlns=\"http://www.w3.org/2000/svg\"><circle r=\"9\"/></svg>";
-        await using ConsoleSite own = new(settings => settings.Root["Console"] = new System.Text.Json.Nodes.JsonObject
+        await using ConsoleSite own = new(settings =>
         {
-            ["ProviderName"] = "Post & Co", ["LogoFile"] = settings.Workplace.Write("logo.svg", Logo),
+            settings.HasOwnProcess = true;
+            settings.Root["Console"] = new System.Text.Json.Nodes.JsonObject
+            {
+                ["ProviderName"] = "Post & Co", ["LogoFile"] = settings.Workplace.Write("logo.svg", Logo),
+            };
         });
         await own.AddTenantAsync();
-        string maps = $"/proc/{own.Node.ProcessId}/maps";
-        Assert.DoesNotMatch(@"MailCluster\.Web\.dll|Components|Antiforgery", File.ReadAllText(maps));
+        Assert.DoesNotMatch(@"MailCluster\.Web\.dll|Components|Antiforgery", own.Node.MappedFiles());
         using ConsoleClient client = new(own.Url);
 
         Answer page = await client.GetAsync("/login");
 
-        Assert.Contains("MailCluster.Web.dll", File.ReadAllText(maps), StringComparison.Ordinal);
+        Assert.Contains("MailCluster.Web.dll", own.Node.MappedFiles(), StringComparison.Ordinal);
         Assert.Contains("<title>Log in · Post & Co</title>", page.Text, StringComparison.Ordinal);
         Assert.Equal(Logo, (await client.GetAsync("/assets/logo")).Html);
         Assert.StartsWith("default-src 'none';", page.Headers["Content-Security-Policy"], StringComparison.Ordinal);

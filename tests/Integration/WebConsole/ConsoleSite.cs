@@ -136,6 +136,7 @@ public sealed class ConsoleSite : IAsyncDisposable
         settings.Root["Imap"] = JsonNode.Parse(
             """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Root["Restore"] = new JsonObject { ["Directory"] = _workplace.File("backups") };
+        settings.Root["Reports"] = new JsonObject { ["Read"] = true };
         settings.Root["Accounts"] = new JsonObject { ["MaxLogonDelay"] = "00:00:00" };
 
         // The CA's name has no address, so names are checked but nothing is ordered.

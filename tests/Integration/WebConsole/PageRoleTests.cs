@@ -45,7 +45,8 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
             {
                 Answer answer = await client.GetAsync(tenant.Fill(row.Url));
                 bool isRight = !visitor.May(row.Allowed, row.Url) ? visitor.IsRefused(answer)
-                    : answer.Status is 200 or 303 && !answer.IsSentToLogin
+                    : (row.Status is { } status ? answer.Status == status : answer.Status is 200 or 303)
+                        && !answer.IsSentToLogin
                         && !(visitor.IsOfOtherTenant && answer.Text.Contains(tenant.Domain, StringComparison.Ordinal));
                 wrong.AddRange(isRight ? [] : [$"{visitor.Name}: GET {row.Url}: {answer.Status}"]);
             }

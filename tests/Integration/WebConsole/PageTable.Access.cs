@@ -25,6 +25,15 @@ internal static partial class PageTable
             new FormRow("password", Who.Admins, "name={staff}"),
             new FormRow("reset", Who.Admins, "name={staff}"),
             new FormRow("remove", Who.Admins, "name={staff}")) { Prepare = AddAccessAsync },
+        new("/login/provider", Who.Anybody, new FormRow("begin", Who.Anybody, "name=a%40far.test") { Status = 422 }),
+        new("/login/callback", Who.Anybody) { IsShown = false, Status = 403 },
+        new("/single-sign-on", Who.Admins) { Viewer = Who.Host },
+        new(
+            "/single-sign-on?tenant={tenant}",
+            Who.Admins,
+            ProviderForms) { Prepare = AddProviderAsync,
+            IsShown = false },
+        new("/tenant/single-sign-on?tenant={tenant}", Who.Admins, ProviderForms) { Prepare = AddProviderAsync },
         new("/password-rule", Who.Host, new FormRow("save", Who.Host, "length=8"), new FormRow("remove", Who.Host)),
         new("/tokens", Who.Admins,
             new FormRow("add", Who.Admins, "name=reports&scope=read&days=30&tenant={tenant}"),
@@ -36,6 +45,17 @@ internal static partial class PageTable
         new("/audit", Who.LoggedIn),
         new("/audit?tenant={tenant}", Who.Staff) { Prepare = AddAccessAsync },
     ];
+
+    private static FormRow[] ProviderForms =>
+    [
+        new("save", Who.Admins, "issuer=https%3A%2F%2Fid.example&client=console&audience=mail"),
+        new("test", Who.Admins), new("unlink", Who.Admins, "name={user}"), new("remove", Who.Admins),
+    ];
+
+    /// <summary>The test's DNS has no address for the issuer.</summary>
+    private static async Task AddProviderAsync(ConsoleTenant tenant) => await tenant.Site.ApiAsync(
+        HttpMethod.Patch, $"login-provider?tenant={Uri.EscapeDataString(tenant.Name)}",
+        new { issuer = "https://id.example", clientId = "console", audience = "mail", mailClientId = "thunderbird" });
 
     /// <summary>Adds an administrator, a token, and a pending domain whose record is published.</summary>
     private static async Task AddAccessAsync(ConsoleTenant tenant)

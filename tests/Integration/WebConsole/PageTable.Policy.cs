@@ -25,6 +25,21 @@ internal static partial class PageTable
             Prepare = static tenant => BlockAsync(tenant, $"users/{tenant.User}"),
         },
         new("/tenant/quarantine?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "enabled=on&keep=7d")),
+        new("/tenant/junk-learning?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "enabled=on")),
+        new("/user/quarantine?address={user}", Who.Owners, new FormRow("release", Who.Owners, "id={quarantined}"))
+        {
+            Prepare = QuarantineAsync,
+        },
+        new("/domain/reports?domain={domain}", Who.Staff) { Prepare = SendReportAsync },
+        new("/complaints", Who.Staff, new FormRow("release", Who.Host, "address={user}") { Status = 409 }),
+        new("/webhooks", Who.Admins,
+            new FormRow("add", Who.Admins, "url=https%3A%2F%2Fhook.example%2F&mail.held=on&tenant={tenant}"))
+        {
+            Prepare = AddWebhookAsync,
+        },
+        new("/webhook?id={webhook}", Who.Admins,
+            new FormRow("test", Who.Admins), new FormRow("switch", Who.Admins, "enabled=on"),
+            new FormRow("rotate", Who.Admins), new FormRow("remove", Who.Admins)) { Prepare = AddWebhookAsync },
         new("/quarantine", Who.Admins) { Prepare = QuarantineAsync },
         new("/quarantine/message?id={quarantined}", Who.Admins,
             new FormRow("release", Who.Admins), new FormRow("remove", Who.Admins))
@@ -57,5 +72,42 @@ internal static partial class PageTable
         smtp.Ask($"From: Offers <offers@bulk.example>\r\nSubject: You won {ConsoleSite.Markup}\r\n\r\nBuy\r\n.", "250");
         JsonElement found = await tenant.Site.ApiAsync($"quarantine?tenant={name}");
         tenant.Values["quarantined"] = found.GetProperty("items")[0].GetProperty("id").GetString()!;
+    }
+
+    private static Task SendReportAsync(ConsoleTenant tenant)
+    {
+        using Dialogue smtp = Dialogue.Smtp(tenant.Site.Node.Smtp);
+        foreach (int age in (int[])[1, 2, 5])
+        {
+            smtp.Ask("MAIL FROM:<reports@receiver.example>", "250");
+            smtp.Ask($"RCPT TO:<mail-reports@{tenant.Domain}>", "250");
+            smtp.Ask("DATA", "354");
+            smtp.Send(FormattableString.Invariant($"""
+                From: reports@receiver.example
+
+                <feedback><report_metadata><org_name>Receiver &lt;b&gt;</org_name><date_range>
+                <begin>{TimeProvider.System.GetUtcNow().AddDays(-age).ToUnixTimeSeconds()}</begin></date_range>
+                </report_metadata><policy_published><domain>{tenant.Domain}</domain></policy_published>
+                {Record("192.0.2.1", 40 * age, "pass")}
+                {Record("198.51.100.7", 9, "fail")}</feedback>
+
+                """).ReplaceLineEndings("\r\n"));
+            smtp.Ask(".", "250");
+        }
+
+        return Task.CompletedTask;
+
+        static string Record(string source, int count, string result) => FormattableString.Invariant($"""
+            <record><row><source_ip>{source}</source_ip><count>{count}</count>
+            <policy_evaluated><dkim>{result}</dkim></policy_evaluated></row></record>
+            """);
+    }
+
+    private static async Task AddWebhookAsync(ConsoleTenant tenant)
+    {
+        JsonElement added = await tenant.Site.ApiAsync(
+            HttpMethod.Post, "webhooks", new { url = "https://billing.example/mail", tenant = tenant.Name });
+        string id = tenant.Values["webhook"] = added.GetProperty("id").GetString()!;
+        await tenant.Site.ApiAsync(HttpMethod.Post, $"webhooks/{id}/test", new { });
     }
 }

@@ -1,3 +1,4 @@
+
 namespace MailCluster.Integration.WebConsole;
 
 /// <param name="Url">Below /console. It may contain the placeholders of <see cref="ConsoleTenant.Values"/>.</param>
@@ -14,6 +15,9 @@ internal sealed record PageRow(string Url, Who Allowed, params FormRow[] Forms)
 
     /// <summary>False for a page that only redirects, and for a further row of a page.</summary>
     public bool IsShown { get; init; } = true;
+
+    /// <inheritdoc cref="FormRow.Status"/>
+    public int? Status { get; init; }
 }
 
 /// <param name="Fields">A valid form, encoded. It may contain placeholders.</param>
@@ -43,6 +47,7 @@ internal static partial class PageTable
         .. DirectoryPages,
         .. UserPages,
         .. CollectionPages,
+        .. SharingPages,
         .. FilterPages,
         .. ManagementPages,
         .. CertificatePages,

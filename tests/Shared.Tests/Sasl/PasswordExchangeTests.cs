@@ -127,7 +127,8 @@ public sealed class PasswordExchangeTests
         Assert.False(SaslMechanisms.TryCreate("CRAM-MD5", new SaslContext("n"), out var exchange));
         Assert.Null(exchange);
         Assert.All(SaslMechanisms.Names, name => New(name));
-        Assert.Equal(["PLAIN", "LOGIN"], SaslMechanisms.Names.Where(SaslMechanisms.SendsPassword));
+        Assert.Equal(
+            ["PLAIN", "LOGIN", "OAUTHBEARER", "XOAUTH2"], SaslMechanisms.Names.Where(SaslMechanisms.SendsPassword));
     }
 
     [Theory]

@@ -105,12 +105,14 @@ public sealed class ScramSha256ExchangeTests
     [Theory]
     [InlineData("n,,n=us=2Cer=3D,r=abc", "us,er=")]
     [InlineData("y,,n=user,r=abc", "user")]
-    [InlineData("n,a=boss,n=user,r=abc", "user")]
+    [InlineData("n,a=boss,n=user,r=abc", "user", "boss")]
     [InlineData("n,,n=user,r=abc,x=1,Y=2", "user")]
     [InlineData("n,,n=üser,r=abc", "üser")]
-    public void First_message_is_understood(string message, string user)
+    public void First_message_is_understood(string message, string user, string authorizationIdentity = "")
     {
-        Assert.Equal(new SaslStep.FindKeys(user), New().Begin(Octets(message)));
+        Assert.Equal(
+            new SaslStep.FindKeys(user) { AuthorizationIdentity = authorizationIdentity },
+            New().Begin(Octets(message)));
     }
 
     [Theory]

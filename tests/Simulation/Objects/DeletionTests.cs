@@ -13,7 +13,20 @@ public sealed class DeletionTests : IDisposable
 
     private readonly Database _empty = Database.OpenInMemory();
 
-    public DeletionTests() => Migrator.Run(_empty, DateTimeOffset.UnixEpoch);
+    /// <summary>Each run copies the database dozens of times, so it keeps only the tables that the runs use.</summary>
+    public DeletionTests()
+    {
+        Migrator.Run(_empty, DateTimeOffset.UnixEpoch);
+        var unused = new SqliteQueries(_empty).ListAsync(
+            """
+            SELECT 'DROP ' || type || ' IF EXISTS ' || name FROM sqlite_schema
+            WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite%' AND name NOT IN ('body', 'body_store',
+                'counter', 'history', 'id_block', 'loose_object', 'message_cache', 'sealed_frame')
+            ORDER BY rootpage
+            """,
+            static row => row.Text(0));
+        _empty.Execute($"{string.Join(';', SqliteSqlEngine.Completed(unused))}; VACUUM");
+    }
 
     [Fact]
     public Task Backup_guarantees_hold_under_random_faults() => WithoutContext(() =>

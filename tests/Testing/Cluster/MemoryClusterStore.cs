@@ -16,13 +16,22 @@ public sealed class MemoryClusterStore : IClusterStore
 
     public event Action? Changed;
 
+    /// <summary>While this is set, no node appears to be up, so that each founds a cluster of its own.</summary>
+    public bool HidesMembers { get; set; }
+
     public Task<JoinAnswer> JoinAsync(NodeRegistration node, TimeSpan lease, CancellationToken cancellationToken) =>
         RunAsync(() => _tables.Join(node, lease));
 
     public Task<RenewAnswer> RenewAsync(NodePeer self, TimeSpan lease, CancellationToken cancellationToken) =>
         RunAsync(() => _tables.Renew(self, lease));
 
-    public Task<ClusterTable> ReadAsync(CancellationToken cancellationToken) => RunAsync(_tables.Read);
+    public Task<ClusterTable> ReadAsync(CancellationToken cancellationToken) => RunAsync(() =>
+    {
+        var table = _tables.Read();
+        return HidesMembers
+            ? table with { Nodes = [.. table.Nodes.Select(static node => node with { State = NodeState.Joining })] }
+            : table;
+    });
 
     public Task<bool> SetStateAsync(NodePeer self, NodeState state, CancellationToken cancellationToken) =>
         RunAsync(() => _tables.SetState(self, state));
@@ -39,7 +48,7 @@ public sealed class MemoryClusterStore : IClusterStore
         RunAsync(() => _tables.Release(self, shards));
 
     public Task<bool> FoundAsync(NodePeer self, CancellationToken cancellationToken) =>
-        RunAsync(() => _tables.Found(self));
+        RunAsync(() => HidesMembers || _tables.Found(self));
 
     public Task<bool> ReportAsync(
         NodePeer self, ImmutableArray<NodeId> unreached, CancellationToken cancellationToken) =>

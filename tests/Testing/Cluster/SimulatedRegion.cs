@@ -19,6 +19,10 @@ internal sealed class SimulatedRegion(
 
     public bool IsDraining { get; private set; }
 
+    public ImmutableArray<NodePeer> MissingMembers => [];
+
+    public bool IsJoinAbandoned => false;
+
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         while (!sharding.HasMembers && !await TryFoundAsync())

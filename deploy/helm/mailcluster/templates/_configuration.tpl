@@ -1,4 +1,4 @@
-{{/* The value "configuration" as JSON, with a web listener for the Ingress and the networks of webmail. */}}
+{{/* The value "configuration" as JSON, with the settings that the Ingress, webmail and rspamd need. */}}
 {{- define "mailcluster.settings" -}}
 {{- $settings := deepCopy .Values.configuration }}
 {{- if (.Values.ingress).enabled }}
@@ -11,6 +11,11 @@
 {{- $accounts := $settings.Accounts | default dict }}
 {{- $trusted := concat ($accounts.TrustedNetworks | default list) (.Values.webmail.podNetworks | default list) }}
 {{- $_ := set $settings "Accounts" (set $accounts "TrustedNetworks" $trusted) }}
+{{- end }}
+{{- if (.Values.rspamd).enabled }}
+{{- $host := printf "%s-rspamd" .Release.Name }}
+{{- $rspamd := dict "Milter" (printf "%s:11332" $host) "Url" (printf "http://%s:11334" $host) }}
+{{- $_ := set $settings "Junk" (set ($settings.Junk | default dict) "Rspamd" $rspamd) }}
 {{- end }}
 {{- toJson $settings }}
 {{- end }}

@@ -77,6 +77,16 @@ spec:
       ports:
         - port: {{ regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default (eq $url.scheme "http" | ternary 80 443) }}
     {{- end }}
+    {{- if (.Values.rspamd).enabled }}
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: mailcluster-rspamd
+              app.kubernetes.io/instance: {{ quote .Release.Name }}
+      ports:
+        - port: 11332
+        - port: 11334
+    {{- end }}
     {{- with $policy.nameServers }}
     - to:
         {{- toYaml . | nindent 8 }}

@@ -20,6 +20,7 @@ internal static class CollectionWire
                 Recipients = { mail.Recipients },
                 Content = UnsafeByteOperations.UnsafeWrap(mail.Message),
                 Flags = mail.Flags,
+                Agent = mail.Agent.Value,
             }),
         },
         IgnoresQuota = change.IgnoresQuota,
@@ -34,7 +35,10 @@ internal static class CollectionWire
             Mail =
             [
                 .. request.Mail.Select(static mail =>
-                    new CollectionMail(mail.Sender, [.. mail.Recipients], mail.Content.ToByteArray(), mail.Flags)),
+                    new CollectionMail(mail.Sender, [.. mail.Recipients], mail.Content.ToByteArray(), mail.Flags)
+                    {
+                        Agent = new(mail.Agent),
+                    }),
             ],
             IgnoresQuota = request.IgnoresQuota,
         };

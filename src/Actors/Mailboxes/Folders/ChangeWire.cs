@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Wire = MailCluster.Actors.Cluster.Wire;
@@ -159,6 +160,7 @@ internal static class ChangeWire
         {
             Folder = set.Folder.Value,
             Numbers = Write(set.Numbers),
+            Lesson = (uint)set.Lesson,
             Removed = (uint)set.Flags.Removed,
             Added = (uint)set.Flags.Added,
             RemovesKeywords = set.Flags.RemovesKeywords,
@@ -178,7 +180,10 @@ internal static class ChangeWire
         new FlagChange(
             (MessageAttributes)set.Removed, (MessageAttributes)set.Added, set.RemovesKeywords,
             [.. set.KeywordsRemoved], [.. set.KeywordsAdded]),
-        set.HasUnchangedSince ? new ModSeq(set.UnchangedSince) : null);
+        set.HasUnchangedSince ? new ModSeq(set.UnchangedSince) : null)
+    {
+        Lesson = (LessonKind)set.Lesson,
+    };
 
     private static Wire.PutMessages Write(
         MailboxChange.Put put, ImmutableArray<StoreOperation.InsertBody> bodies)
@@ -186,6 +191,7 @@ internal static class ChangeWire
         var written = new Wire.PutMessages
         {
             Folder = put.Folder.Value,
+            Lesson = (uint)put.Lesson,
             Restored = put.Restored.IsEmpty ? null : Write(put.Restored),
             Messages =
             {
@@ -224,6 +230,7 @@ internal static class ChangeWire
         put.From == 0 ? default : Read(put.Moved))
     {
         Restored = Read(put.Restored),
+        Lesson = (LessonKind)put.Lesson,
     };
 
     private static ImmutableArray<StoreOperation.InsertBody> BodiesOf(Wire.PutMessages put) =>

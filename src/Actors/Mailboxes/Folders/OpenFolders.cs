@@ -140,6 +140,20 @@ public sealed partial class OpenFolders : IDisposable
         }
     }
 
+    /// <summary>Returns a view with every acknowledged write (invariant I11), or null if the folder is gone.</summary>
+    internal async ValueTask<FolderView?> ReadAsync(MailboxId mailbox, FolderId id)
+    {
+        var folder = Open(mailbox, id);
+        try
+        {
+            return await folder.SynchronizeAsync();
+        }
+        finally
+        {
+            Close(folder);
+        }
+    }
+
     /// <summary>Applies a change on the node that owns the mailbox. A large change takes several commits.</summary>
     /// <param name="bodies">The bodies of the added messages, in order. Empty if they are already stored.</param>
     /// <exception cref="AskFailedException">It is unknown whether the change was made.</exception>

@@ -19,12 +19,15 @@ internal sealed class SelectedFolder
     private bool _isSynchronized;
     private Uid _uidNext;
 
-    public SelectedFolder(OpenFolders folders, RecentMarks marks, MailboxId mailbox, ImapEffect.OpenFolder open)
+    /// <param name="isReadOnly">New messages stay \Recent for other sessions.</param>
+    public SelectedFolder(OpenFolders folders, RecentMarks marks, MailboxId mailbox, FolderId folder, bool isReadOnly)
     {
-        (_folders, _marks, _mailbox, _isReadOnly) = (folders, marks, mailbox, open.IsReadOnly);
-        _folder = folders.Open(mailbox, open.Folder);
+        (_folders, _marks, _mailbox, _isReadOnly) = (folders, marks, mailbox, isReadOnly);
+        _folder = folders.Open(mailbox, folder);
         _folder.Changed += OnChanged;
     }
+
+    public FolderId Id => _folder.Folder;
 
     /// <summary>True if the mailbox may have changed since the last successful <see cref="RefreshAsync"/>.</summary>
     public bool HasChanged => !_isSynchronized || _version != _folder.Version;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using Microsoft.Extensions.Logging;
 
@@ -126,6 +127,9 @@ internal sealed class FailureReports(
             [
                 .. report.Operations, .. kept.Select(static row => new StoreOperation.InsertSpool(row)),
                 .. failed.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id)),
+                .. failed.Where(static copy => copy.Row.Remote!.IsFeedback).Select(copy =>
+                    new StoreOperation.RecordReportRefusal(copy.Row.Envelope.Recipient, time.GetUtcNow())),
+                .. WebhookEvent.Of(EventKinds.MailBounced, failed, time.GetUtcNow()),
             ],
             () =>
             {

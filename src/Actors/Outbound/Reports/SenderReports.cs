@@ -6,6 +6,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
 using Microsoft.Extensions.Logging;
@@ -81,14 +82,17 @@ public sealed class SenderReports(
         var origin = await OriginOfReportAsync(first, action);
         var tenant = first.Remote?.Queue.Tenant ?? origin.Tenant;
 
+        // A DSN quotes the message, so a restricted group gets it only if it admits that message's writer.
+        var (sender, writer) = (first.Envelope.Sender, ProvedSender.Of(first.Envelope.Origin));
+
         // A user who names a sender in another tenant must not get round that sender's block list with a DSN.
         var verdict = first.Envelope.Origin is { Kind: OriginKind.User, OwnsSender: false }
-            ? await routes.FromTenantAsync(first.Envelope.Sender, tenant, [first.Envelope.AuthenticatedUser ?? ""])
-            : await routes.AnywhereAsync(first.Envelope.Sender, tenant, CancellationToken.None);
-        if (verdict is RecipientVerdict.Disabled && action == ReportedAction.Failed
+            ? await routes.FromTenantAsync(sender, tenant, [first.Envelope.AuthenticatedUser ?? ""], writer)
+            : await routes.AnywhereAsync(sender, tenant, writer, CancellationToken.None);
+        if (verdict is RecipientVerdict.Disabled or RecipientVerdict.Refused && action == ReportedAction.Failed
             && first.Envelope.AuthenticatedUser is { } user)
         {
-            // Mail that expires during a suspension must not vanish without a bounce.
+            // Mail that expires during a suspension, or was sent as a closed group, must not vanish without a bounce.
             verdict = await routes.MailboxOfAsync(user, CancellationToken.None);
         }
 

@@ -99,7 +99,10 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(TrialCheck.Name, await TrialCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(DiskCheck.Name, await DiskCheck.RunAsync(context, database.Store?.ReusableBytes ?? 0));
         report.Add(PortCheck.Name, await PortCheck.RunAsync(context, cancellationToken));
-        report.Add(MilterCheck.Name, await MilterCheck.RunAsync(context, cancellationToken));
+        report.Add(
+            MilterCheck.Name,
+            (await MilterCheck.RunAsync(context, cancellationToken))
+                .Concat(await RspamdCheck.RunAsync(context.Options.Junk, cancellationToken)).ToArray());
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));
         report.Add(
             CertificateCheck.Name, await AcmeCheck.RunAsync(context, database.Store, domains, cancellationToken));

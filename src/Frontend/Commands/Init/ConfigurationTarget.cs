@@ -14,7 +14,7 @@ internal sealed class ConfigurationTarget : IDisposable
     public const string PackagedDigest = "37ae4365a227ac2be1d5f3d28faf6fc2b7f060c2cbceb46df374f67f8efb12b1";
 
     /// <summary>The file has no secrets, and the node's user must be able to read it whatever the umask is.</summary>
-    private const UnixFileMode Readable =
+    public const UnixFileMode Readable =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     private const UnixFileMode Searchable =

@@ -52,6 +52,7 @@ internal static class ConfigurationTemplate
                     { "Name": "submissions", "Role": "Submission", "Endpoint": "{{any}}:465", "Tls": "Implicit" }
                   ]
                 },
+            {{Filters(request.UsesRspamd ? "" : "// ")}}
                 // Delivery to remote servers. If outbound port 25 is blocked, add a smart host under "Routes".
                 "Outbound": { "Enabled": true },
                 "Imap": {
@@ -83,6 +84,18 @@ internal static class ConfigurationTemplate
 
             """.ReplaceLineEndings("\n");
     }
+
+    /// <param name="rspamd">Comments the line out, or is empty.</param>
+    private static string Filters(string rspamd) => $$"""
+            // The filters learn when users move mail to or from Junk (see junk.md).
+            "Junk": {
+              {{rspamd}}"Rspamd": { "Milter": "127.0.0.1:11332", "Url": "http://127.0.0.1:11334" },
+              "Classifier": { "Enabled": true },
+              "KnownCorrespondents": true
+            },
+            // Reads DMARC reports, TLS reports and complaints about the hosted domains (see reports.md).
+            "Reports": { "Read": true },
+        """;
 
     private static string CertificateEntry(CertificateFiles? certificate) => certificate is null ? CertificateExample
         : $$"""{ "CertificateFile": {{Json(certificate.CertificateFile)}}, """

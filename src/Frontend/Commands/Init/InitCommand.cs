@@ -96,6 +96,7 @@ internal sealed class InitCommand
         var account = new FirstAccount(options, owner, _time);
         var keys = await account.CreateAsync(request);
         var summary = await InitSummary.WriteAsync(request, options, target, keys, _time);
+        await (request.UsesRspamd ? RspamdSetup.WriteAsync(target) : Task.CompletedTask);
         target.Publish();
         await _terminal.Output.WriteAsync(summary);
         account.Finish();

@@ -65,6 +65,11 @@ internal sealed class InitQuestions(Terminal terminal)
         Description = "Removes the tenant's messages from Trash and Junk after this many days there. Default: none.",
     };
 
+    private readonly Option<bool> _rspamd = new("--rspamd")
+    {
+        Description = "Has rspamd on this machine scan incoming mail and learn from users, and writes its settings.",
+    };
+
     public void AddTo(Command command)
     {
         foreach (var option in (Option[])[_host, _domain, _tenant, _user, _password, _passwordStdin, _acme, _acmeEmail])
@@ -73,6 +78,7 @@ internal sealed class InitQuestions(Terminal terminal)
         }
 
         command.Add(_expiry);
+        command.Add(_rspamd);
     }
 
     /// <exception cref="CommandException">An answer is missing or invalid.</exception>
@@ -108,6 +114,7 @@ internal sealed class InitQuestions(Terminal terminal)
         {
             AcmeUrl = acme, AcmeEmail = email.Length > 0 ? email : null,
             ExpiryDays = ExpiryOperations.TryParseDays(expiry, out var days) ? days : null,
+            UsesRspamd = arguments.GetValue(_rspamd),
         };
     }
 

@@ -14,5 +14,7 @@ internal sealed record InitRequest(
     /// <summary>The days that messages stay in Trash and Junk, or null to keep them.</summary>
     public int? ExpiryDays { get; init; }
 
+    public bool UsesRspamd { get; init; }
+
     public string Address => $"{User}@{Domain}";
 }

@@ -30,7 +30,8 @@ internal static class ArrivalOrigin
             : origin with { Sender = message.IsFromUntrustedClient ? AddressProof.None : AddressProof.Host };
     }
 
-    private static MailOrigin Checked(OriginReport report, string? senderDomain)
+    /// <summary>Returns what the sender checks prove about an outsider's message.</summary>
+    public static MailOrigin Checked(OriginReport report, string? senderDomain)
     {
         // The result for the EHLO name comes first, and says nothing about the sender.
         var spf = report.Verdicts.LastOrDefault(static verdict => verdict.Method == OriginMethod.Spf)?.Code;

@@ -21,6 +21,9 @@ internal sealed class MessageFindings
     /// <summary>A filter asked for quarantine, as virus scanners do. An allowed sender does not change that.</summary>
     public bool IsDangerous { get; set; }
 
+    /// <summary>Null if the classifier has not judged the message.</summary>
+    public ContentVerdict? Content { get; set; }
+
     /// <summary>Null if all copies are delivered as the other inspectors have decided.</summary>
     public JunkSorting? Sorted { get; set; }
 }

@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
@@ -14,13 +16,34 @@ namespace MailCluster.Frontend.Edge.JunkControl;
 /// </summary>
 internal sealed class IncomingPolicy(
     Reloadable<DnsListOptions> lists, Reloadable<GreylistOptions> greylist, ListOwners owners,
-    AccountDirectory directory, IServiceProvider services)
+    AccountDirectory directory, JunkOptions junk, IServiceProvider services)
 {
     public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
 
     public JunkSorter Sorter => field ??= services.GetRequiredService<JunkSorter>();
 
     public SortedDelivery Delivery => field ??= services.GetRequiredService<SortedDelivery>();
+
+    /// <summary>Null if the host does not trust known correspondents.</summary>
+    public Correspondents? Correspondents =>
+        junk.TrustsCorrespondents ? field ??= services.GetRequiredService<Correspondents>() : null;
+
+    /// <summary>Null while the classifier is off or has not learned enough.</summary>
+    private ClassifierInspector? Classifier =>
+        junk.Classifies && (field ??= services.GetRequiredService<ClassifierInspector>()).IsActive ? field : null;
+
+    /// <summary>Appends the classifier and the sorter, if the message needs them.</summary>
+    /// <param name="client">Null unless a check has concerned a recipient of this connection.</param>
+    /// <param name="passes">How often the message has been through this cluster before.</param>
+    public ImmutableArray<IMessageInspector> AddInspectors(
+        ImmutableArray<IMessageInspector> others, IncomingClient? client, bool isUnauthenticated, int passes)
+    {
+        var all = isUnauthenticated && Classifier is { } classifier ? others.Add(classifier) : others;
+
+        // Only an inspector can mark junk that a known correspondent would undo.
+        return client is not null || all != others || (junk.TrustsCorrespondents && isUnauthenticated && !all.IsEmpty)
+            ? all.Add(new PolicyInspector(Sorter, client, passes)) : all;
+    }
 
     /// <summary>Whether any check concerns the recipient. If none is in use, it reads only the caches.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>

@@ -8,6 +8,7 @@ using MailCluster.Remote.BlockLists;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.Smtp;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
@@ -22,14 +23,21 @@ internal sealed record SortedCopies(SmtpRecipient Recipient, bool IsJunk, string
 {
     /// <summary>The recipient's domain and how long it keeps the copies, or null if they are not quarantined.</summary>
     public (DomainRecord Domain, TimeSpan KeepFor)? Quarantine { get; init; }
+
+    /// <summary>The message may hold malware, or the tenant blocks its sender. A user cannot release it.</summary>
+    public bool NeedsAdministrator { get; init; }
 }
 
-internal sealed record JunkSorting(ImmutableArray<SortedCopies> Copies, MessageSummary Summary);
+internal sealed record JunkSorting(ImmutableArray<SortedCopies> Copies, MessageSummary Summary)
+{
+    public MessageTraits Traits { get; init; }
+}
 
 /// <summary>Decides after DATA which copies of a message are delivered, are junk, or go to a quarantine.</summary>
 internal sealed class JunkSorter(
     AccountDirectory directory, ListOwners owners, SenderListStore senders, QuarantineRows quarantine,
-    OriginCheck origin, SmtpClientOptions host, PolicyMetrics metrics)
+    Correspondents correspondents, OriginCheck origin, SmtpClientOptions host, PolicyMetrics metrics,
+    LearningMetrics learning)
 {
     /// <summary>
     /// A mailing list or a forward can bring a message back once or twice. More often, the relay host is returning it.
@@ -71,27 +79,46 @@ internal sealed class JunkSorter(
             .Where(owner => inside is not { } own || owner != ListOwner.Of(own)));
         var listing = inside is null && client.Score is { Action: >= ListAction.Junk } score
             ? $"the client is listed by {score.BlockLists}" : null;
-        if (present.Count == 0 && listing is null)
+        var findings = message.Findings;
+        var mayBeJunk = (findings.JunkReason ?? listing) is not null || findings.Content is { IsJunk: true };
+        if (present.Count == 0 && listing is null && findings.Content is null && !(mayBeJunk && correspondents.IsOn))
         {
             return InspectionVerdict.Pass.Unchanged;
         }
 
         var summary = await MessageSummary.ReadAsync(message.Octets, cancellationToken);
-        var (matches, claimed) = await MatchAsync(message, client, summary, present, cancellationToken);
-        var judge = new Judge(matches, claimed, message.Findings, listing, summary);
+        var acquainted = mayBeJunk && correspondents.IsOn && summary.Authors is [var author]
+            ? await correspondents.FilterAsync(recipients.SelectMany(CopyJudge.UsersOf), author, cancellationToken)
+            : [];
+        var (matches, claimed) =
+            await MatchAsync(message, client, summary, present, acquainted.Count > 0, cancellationToken);
+        var judge =
+            new CopyJudge(matches, claimed, findings, listing, summary, claimed[^1].IsVerified ? acquainted : []);
         var groups = recipients.Zip(domains).SelectMany(to => judge.Split(to.First, to.Second, inside)).ToList();
-        if (groups.All(static group => group.Entry is { Allows: false }))
+        if (groups.All(static group => group.Facts.Entry is { Allows: false }))
         {
             groups.ForEach(_ => metrics.SenderMatched("refused"));
             return new InspectionVerdict.Refuse(RecipientChecks.Blocked);
         }
 
+        findings.Sorted = new(await PlaceAsync(judge, groups, present, cancellationToken), summary)
+        {
+            Traits = findings.Content is null ? MessageTraits.None : MessageTraits.Scored,
+        };
+        return InspectionVerdict.Pass.Unchanged;
+    }
+
+    /// <summary>Judges each group of copies, and sends junk to its tenant's quarantine if that has room.</summary>
+    private async ValueTask<ImmutableArray<SortedCopies>> PlaceAsync(
+        CopyJudge judge, List<(SmtpRecipient Recipient, CopyFacts Facts)> groups, HashSet<ListOwner> present,
+        CancellationToken cancellationToken)
+    {
         var copies = ImmutableArray.CreateBuilder<SortedCopies>();
         var rooms = new Dictionary<TenantId, TimeSpan?>();
-        foreach (var (recipient, domain, entry) in groups)
+        foreach (var (recipient, facts) in groups)
         {
-            var sorted = judge.Sort(recipient, entry, metrics);
-            if (sorted.IsJunk && domain is not null && present.Contains(ListOwner.Of(domain.Tenant)))
+            var sorted = judge.Sort(recipient, facts, metrics, learning);
+            if (sorted.IsJunk && facts.Domain is { } domain && present.Contains(ListOwner.Of(domain.Tenant)))
             {
                 if (!rooms.TryGetValue(domain.Tenant, out var keepFor))
                 {
@@ -104,8 +131,7 @@ internal sealed class JunkSorter(
             copies.Add(sorted);
         }
 
-        message.Findings.Sorted = new(copies.DrainToImmutable(), summary);
-        return InspectionVerdict.Pass.Unchanged;
+        return copies.DrainToImmutable();
     }
 
     /// <summary>Returns the domains for which SPF (of MAIL FROM, not of HELO) or a DKIM signature has passed.</summary>
@@ -118,7 +144,7 @@ internal sealed class JunkSorter(
 
     private async ValueTask<(SenderMatches, ClaimedSender[])> MatchAsync(
         ArrivedMessage message, IncomingClient client, MessageSummary summary, HashSet<ListOwner> present,
-        CancellationToken cancellationToken)
+        bool isKnown, CancellationToken cancellationToken)
     {
         var sender = TraceHeaders.AddressOf(message.Envelope.From);
         ClaimedSender[] claimed = [new(sender), .. summary.Authors.Select(static author => new ClaimedSender(author))];
@@ -127,7 +153,7 @@ internal sealed class JunkSorter(
         {
             Array.ForEach(claimed, one => one.IsVerified = Clearance.MayChangeTenant(user));
         }
-        else if (matches.HasAllowEntry && message.IsFromUntrustedClient)
+        else if ((matches.HasAllowEntry || isKnown) && message.IsFromUntrustedClient)
         {
             var report = message.Findings.Origin ?? await origin.CheckAsync(
                 new(client.Address, message.Envelope.Helo, sender, host.HostName), message.Octets, cancellationToken);
@@ -136,57 +162,5 @@ internal sealed class JunkSorter(
         }
 
         return (matches, claimed);
-    }
-
-    /// <param name="listing">Why the DNS lists make the message junk, or null.</param>
-    private sealed class Judge(
-        SenderMatches matches, ClaimedSender[] senders, MessageFindings findings, string? listing,
-        MessageSummary summary)
-    {
-        /// <summary>
-        /// Groups the copies of a recipient by the list entry that decides about them. A blocked copy for another
-        /// tenant has no domain, because the domain's tenant could release it from its quarantine.
-        /// </summary>
-        public IEnumerable<(SmtpRecipient Recipient, DomainRecord? Domain, SenderEntry? Entry)> Split(
-            SmtpRecipient to, DomainRecord? domain, TenantId? inside)
-        {
-            var (scope, isOpen) =
-                (new ListScope(domain?.Tenant, to.Expansion, inside), RecipientChecks.IsPostmaster(to.Path));
-            var mailboxes = to.Mailboxes.ToLookup(
-                mailbox => KeyOf(isOpen ? null : scope.Decide(matches, mailbox, senders), scope.TenantOf(mailbox)));
-            var remote = to.Elsewhere.ToLookup(
-                target => KeyOf(isOpen ? null : scope.Decide(matches, target, senders), scope.TenantOf(target)));
-            return mailboxes.Select(static group => group.Key).Union(remote.Select(static group => group.Key))
-                .Select(key => (
-                    to with { Mailboxes = [.. mailboxes[key]], Elsewhere = [.. remote[key]] }, key.Domain, key.Entry));
-
-            (SenderEntry? Entry, DomainRecord? Domain) KeyOf(SenderEntry? entry, TenantId? tenant) =>
-                (entry, entry is { Allows: false } && tenant != domain?.Tenant ? null : domain);
-        }
-
-        public SortedCopies Sort(SmtpRecipient to, SenderEntry? entry, PolicyMetrics metrics)
-        {
-            var list = entry is { Owner.IsTenant: true } ? "the tenant's list" : "the user's list";
-            if (entry is { Allows: false })
-            {
-                metrics.SenderMatched("junk");
-                return new(to, IsJunk: true, $"{list} blocks {entry.Pattern}");
-            }
-
-            var reason = findings.JunkReason ?? (RecipientChecks.IsPostmaster(to.Path) ? null : listing);
-            var isDangerous = findings.IsDangerous || (findings.JunkReason is not null && summary.IsInfected);
-            if (reason is not null && entry is not null && !isDangerous)
-            {
-                metrics.SenderMatched("allowed");
-                return new(to, IsJunk: false, $"{list} allows {entry.Pattern}");
-            }
-
-            if (reason is not null && findings.JunkReason is null)
-            {
-                metrics.Listed("junk");
-            }
-
-            return new(to, IsJunk: reason is not null, reason);
-        }
     }
 }

@@ -98,7 +98,10 @@ internal sealed class SortedDelivery(
             {
                 entries.AddRange(own.Select(row => new QuarantineEntry(
                     QuarantineRows.Parked(row, domain.Tenant), domain.Id, row.Queued + keepFor, sorted.Summary.Author,
-                    sorted.Summary.Subject, copies.Reason!) { Tenant = domain.Tenant }));
+                    sorted.Summary.Subject, copies.Reason!)
+                {
+                    Tenant = domain.Tenant, UserReleases = !copies.NeedsAdministrator,
+                }));
             }
             else if (await _setup.PrepareForJunkAsync(junk))
             {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Shared;
@@ -15,7 +16,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Receives one message. Its beginning (the head) stays in memory, and the rest is staged in the store in chunks as it
 /// arrives. A connection never holds more than the head and one chunk (invariant I8).
 /// </summary>
-internal sealed class BodySpool : IIncoming, IDisposable
+internal sealed class BodySpool : IIncoming, IStagedMessage
 {
     private const int FirstHeadOctets = 4 * 1024;
 

@@ -12,6 +12,17 @@ internal sealed class EffectQueue<TEffect>
 
     public List<TEffect> List { get; } = new(4);
 
+    public bool IsEmpty => !TryPeek(out _);
+
+    /// <summary>Removes the next effect if it has the given type.</summary>
+    public bool TryTake<T>([NotNullWhen(true)] out T? next)
+        where T : class, TEffect
+    {
+        next = TryPeek(out var effect) ? effect as T : null;
+        _next += next is null ? 0 : 1;
+        return next is not null;
+    }
+
     public bool TryPeek([NotNullWhen(true)] out TEffect? next)
     {
         if (_next < List.Count)

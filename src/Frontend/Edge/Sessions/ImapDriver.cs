@@ -1,13 +1,11 @@
 using System.Buffers;
 using MailCluster.Actors;
-using MailCluster.Actors.Limits;
-using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
-using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
@@ -22,10 +20,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private const string Protocol = "imap";
 
     private readonly EffectQueue<ImapEffect> _effects = new();
-    private readonly LogonGuard _logons = new(turns, Protocol, services);
-    private AccountId? _account;
-    private SelectedFolder? _folder;
-    private readonly List<BodySpool> _messages = [];
+    private readonly SessionLogin _login = new(turns, Protocol, services);
+    private MailboxAccess? _access;
+    private ImapQuestions? _questions;
     private FetchOut? _fetch;
     private bool _hasUpdates;
     private bool _isKeepAliveDue;
@@ -96,7 +93,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     public void KeepAlive()
     {
         _isKeepAliveDue = true;
-        _folder?.RequireSynchronization();
+        _access?.BeginCommand();
         turns.Wake();
     }
 
@@ -140,20 +137,22 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     public void Abandon()
     {
-        _logons.LeaveContext();
-        LeaveFolder();
-        DropMessages(isKept: false);
         // Do not return the FETCH buffers to the pool: a read into them may still be running.
-        if (_account is { } account && binding.MaxConnectionsPerUser is not null)
-        {
-            services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
-        }
+        _login.Abandon();
+        LeaveFolder();
+        _access?.Staged.Drop();
     }
 
     private void BeginCommand()
     {
-        _folder?.RequireSynchronization();
-        session.HasNews = _folder is { HasChanged: true };
+        if (session is { Selection: null, State: ImapStates.Authenticated })
+        {
+            // A SELECT that has failed may have left its folder open.
+            LeaveFolder();
+        }
+
+        _access?.BeginCommand();
+        session.HasNews = _access is { HasNews: true };
     }
 
     private void CarryOut(ImapEffect effect)
@@ -174,10 +173,10 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
                 break;
             case ImapEffect.Authenticate ask:
                 turns.Connection.Forward(session.ForwardedAddress);
-                _logons.Ask(ask.Value, LoggedIn);
+                _login.Ask(ask.Value, Answer, session.CommandName == "LOGIN" ? "LOGIN" : null);
                 break;
-            case ImapEffect.OpenMailbox open:
-                Open(open.Account);
+            case ImapEffect.OpenMailbox:
+                Open(session.ProvenIdentity!);
                 break;
             case ImapEffect.StartTls:
                 turns.StartTls(() => Answer(new TlsStarted(turns.Connection.BindingFor(binding.Session.Mechanisms))));
@@ -203,65 +202,39 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     /// <summary>Runs an effect that needs an answer from the store or the mailbox.</summary>
     private void Ask(ImapEffect question)
     {
-        var mailbox = _account!.Value.Mailbox;
-        switch (question)
+        if (_access!.IsConfirmationDue)
         {
-            case ImapEffect.ListFolders { Only: { } name }:
-                Ask(() => services.Folders.FindAsync(mailbox, name, CancellationToken.None));
-                break;
-            case ImapEffect.ListFolders list:
-                Ask(() => list.WithCounts ? CountAllAsync(mailbox)
-                    : services.Folders.ListAsync(mailbox, withCounts: false, CancellationToken.None));
-                break;
-            case ImapEffect.CountFolder count:
-                Ask(() => CountAsync(mailbox, count.Folder));
-                break;
-            case ImapEffect.OpenFolder open:
-                LeaveFolder();
-                _folder = new(services.Folders, services.Recent, mailbox, open);
-                Ask(() => _folder.RefreshAsync(default));
-                break;
-            case ImapEffect.ReadFolder read:
-                Ask(() => ReadFolderAsync(mailbox, read.Folder));
-                break;
-            case ImapEffect.Refresh refresh:
-                Ask(() => _folder!.RefreshAsync(refresh.AtLeast));
-                break;
-            case ImapEffect.Change change:
-                // The rest of the command must see this change, or the one that it conflicts with.
-                _folder?.RequireSynchronization();
-                Ask(() => ChangeAsync(mailbox, change));
-                break;
-            case ImapEffect.Fetch fetch:
-                Send(fetch);
-                break;
-            case ImapEffect.Search or ImapEffect.Sort or ImapEffect.Thread:
-                var answers = new SearchAnswers(
-                    services.Search, services.Tenants, mailbox, new(services.Time, turns.Connection.Gone));
-                Ask(() => answers.AnswerAsync(question));
-                break;
-            case ImapEffect.FindRemoved find:
-                Ask(() => FindRemovedAsync(mailbox, find));
-                break;
-            case ImapEffect.ShowQuota:
-                Ask(() => ShowQuotaAsync(mailbox));
-                break;
-            case ImapEffect.ReadAnnotations read:
-                Ask(() => services.Annotations.ReadAsync(mailbox, read.Folder));
-                break;
-            case ImapEffect.WriteAnnotations write:
-                Ask(() => services.Annotations.WriteAsync(mailbox, write.Folder, write.Entries));
-                break;
-            default:
-                throw new System.Diagnostics.UnreachableException();
+            turns.Ask(OrNullAsync(ConfirmAsync()), mayRead => Confirmed(question, (bool?)mayRead));
+        }
+        else if (question is ImapEffect.Fetch fetch)
+        {
+            Send(fetch);
+        }
+        else
+        {
+            turns.Ask(OrNullAsync(_questions!.AnswerAsync(question)), AnswerOrFail);
         }
     }
 
-    private void Ask<TAnswer>(Func<ValueTask<TAnswer?>> question)
-        where TAnswer : class => turns.Ask(OrNullAsync(question), AnswerOrFail);
+    private async ValueTask<object?> ConfirmAsync() => await _access!.ConfirmAsync().ConfigureAwait(false);
 
-    private void AnswerOrFail<TAnswer>(TAnswer? answer)
-        where TAnswer : class
+    private void Confirmed(ImapEffect question, bool? mayRead)
+    {
+        if (mayRead is null)
+        {
+            AnswerOrFail(null);
+        }
+        else if (mayRead.Value)
+        {
+            Ask(question);
+        }
+        else
+        {
+            TimedOut(ConnectionEndReason.AccessWithdrawn);
+        }
+    }
+
+    private void AnswerOrFail(object? answer)
     {
         if (answer is null)
         {
@@ -273,12 +246,11 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         Answer(answer);
     }
 
-    private async ValueTask<TAnswer?> OrNullAsync<TAnswer>(Func<ValueTask<TAnswer?>> question)
-        where TAnswer : class
+    private async ValueTask<object?> OrNullAsync(ValueTask<object?> answer)
     {
         try
         {
-            return await question().ConfigureAwait(false);
+            return await answer.ConfigureAwait(false);
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
@@ -292,21 +264,10 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         }
     }
 
-    private void Answer<TAnswer>(TAnswer answer)
-        where TAnswer : class
+    private void Answer(object answer)
     {
         session.Answer(answer, _effects.List);
         EndStep();
-    }
-
-    private void LoggedIn(SaslAnswer answer)
-    {
-        if (session.CommandName == "LOGIN")
-        {
-            services.Logins.CountPass(Protocol, "LOGIN", answer);
-        }
-
-        Answer(answer);
     }
 
     private void EndStep()
@@ -316,15 +277,11 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         CountReplies("ok", ok);
         CountReplies("no", no);
         CountReplies("bad", bad);
-        _logons.Note(session.LogonFailures);
-        if (session.Expects != ImapExpects.Answer && session.State != ImapStates.Sasl)
+        var isWaiting = session.Expects == ImapExpects.Answer;
+        _login.EndStep(session.LogonFailures, isWaiting || session.State == ImapStates.Sasl);
+        if (!isWaiting && !session.IsInCommand)
         {
-            _logons.LeaveContext();
-        }
-
-        if (session.Expects != ImapExpects.Answer && !session.IsInCommand)
-        {
-            DropMessages(isKept: false);
+            _access?.Staged.Drop();
         }
 
         turns.Connection.InactivityTimeout =
@@ -339,29 +296,21 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         }
     }
 
-    private void Open(AccountId account)
-    {
-        _logons.Succeeded(session.ProvenIdentity!);
-        if (binding.MaxConnectionsPerUser is not { } limit)
+    private void Open(SaslIdentity user) =>
+        _login.Admit(user, binding.Edge.Scope, binding.MaxConnectionsPerUser, admission =>
         {
-            _account = account;
-            Answer(new MailboxOpening(IsInUse: false));
-            return;
-        }
-
-        turns.Ask(services.Limits.AdmitAsync(binding.Edge.Scope, account, turns.Connection.Id, limit), admission =>
-        {
-            if (admission == Admission.Unreachable)
+            if (admission == LoginAdmission.Admitted)
             {
-                session.Unavailable(_effects.List);
-                EndStep();
-                return;
+                _access = new(services.Access, user)
+                {
+                    OnUnknownOutcome = failure => MessagesLog.StoreUnavailable(services.Log, failure.Message),
+                };
+                _questions = new(_access, user, turns.Connection, services);
             }
 
-            _account = admission == Admission.TooMany ? null : account;
-            Answer(new MailboxOpening(IsInUse: admission == Admission.TooMany));
+            AnswerOrFail(admission == LoginAdmission.Unavailable
+                ? null : new MailboxOpening(IsInUse: admission == LoginAdmission.TooMany));
         });
-    }
 
     private void Receive(long octets, bool isKept)
     {
@@ -373,7 +322,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private void Receive(ImapEffect.ReceiveMessage arriving)
     {
         var message = NewMessage(arriving);
-        _messages.Add(message);
+        _access!.Staged.Add(message);
         message.ExpectChunk(arriving.Octets, isLast: true);
         turns.Receive(message, () => Answer(new ArrivedMessage(
             message.Body, (uint)message.StoredOctets, message.WireOctets, message.Traits,
@@ -387,80 +336,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             SmtpUtf8: true, null, [], message.Octets),
         isDotStuffed: false, new HeaderScanner([]),
         // Only the first message is held in memory: there may be a thousand.
-        _messages.Count == 0 ? BodyLayout.HeadOctetsMax : 0);
-
-    private void DropMessages(bool isKept)
-    {
-        foreach (var message in _messages)
-        {
-            if (!isKept)
-            {
-                message.Discard();
-            }
-
-            message.Dispose();
-        }
-
-        _messages.Clear();
-    }
-
-    private async ValueTask<MailboxFolders?> CountAllAsync(MailboxId mailbox) =>
-        await services.Folders.ListAsync(mailbox, withCounts: true, CancellationToken.None).ConfigureAwait(false)
-            is { } all ? services.Recent.Correct(mailbox, all) : null;
-
-    private async ValueTask<FolderCounts?> CountAsync(MailboxId mailbox, FolderRow folder) => services.Recent.Correct(
-        mailbox, folder,
-        await services.Folders.CountAsync(mailbox, folder, CancellationToken.None).ConfigureAwait(false));
-
-    private async ValueTask<OpenedFolder?> ReadFolderAsync(MailboxId mailbox, FolderId id)
-    {
-        var folder = services.Folders.Open(mailbox, id);
-        try
-        {
-            return new(await folder.SynchronizeAsync().ConfigureAwait(false));
-        }
-        finally
-        {
-            services.Folders.Close(folder);
-        }
-    }
-
-    private async ValueTask<MailboxChanged?> ChangeAsync(MailboxId mailbox, ImapEffect.Change change)
-    {
-        if (change.Octets > 0 && !(change.IsCopyToTrash
-            ? await services.Quotas.HasRoomInTrashAsync(mailbox, change.Octets, CancellationToken.None)
-                .ConfigureAwait(false)
-            : await services.Quotas.HasRoomAsync(mailbox, change.Octets, CancellationToken.None).ConfigureAwait(false)))
-        {
-            return new(ChangeOutcome.OverQuota);
-        }
-
-        var isAppend = change.Value is MailboxChange.Put { Messages: [var first, ..] }
-            && first.Body == _messages.FirstOrDefault()?.Body;
-        var bodies = isAppend ? await AppendedBodies.FinishAsync(services.Bodies, _messages).ConfigureAwait(false) : [];
-        MailboxChanged changed;
-        try
-        {
-            changed = await services.Folders.ChangeAsync(mailbox, change.Value, bodies).ConfigureAwait(false);
-        }
-        catch (AskFailedException e) when (
-            change.Value is MailboxChange.Put && e.Why is not (AskFailure.NotHere or AskFailure.MailboxFull))
-        {
-            MessagesLog.StoreUnavailable(services.Log, e.Message);
-            changed = new(ChangeOutcome.Unknown);
-        }
-
-        if (isAppend && changed.Outcome == ChangeOutcome.Unknown)
-        {
-            _messages.ForEach(static message => message.LeaveHead());
-        }
-        else if (isAppend && changed.Outcome == ChangeOutcome.Done)
-        {
-            DropMessages(isKept: true);
-        }
-
-        return changed;
-    }
+        _access!.Staged.Count == 0 ? BodyLayout.HeadOctetsMax : 0);
 
     private void Send(ImapEffect.Fetch fetch)
     {
@@ -480,30 +356,20 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         });
     }
 
-    private async ValueTask<RemovedUids?> FindRemovedAsync(MailboxId mailbox, ImapEffect.FindRemoved find) =>
-        new(await services.Folders.FindRemovedAsync(mailbox, find.Folder, find.Since, CancellationToken.None)
-            .ConfigureAwait(false));
-
-    private async ValueTask<QuotaShown?> ShowQuotaAsync(MailboxId mailbox)
-    {
-        var (used, limit) = await services.Quotas.ShowAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
-        return new(used, limit);
-    }
-
     private void Watch(bool isOn)
     {
-        _folder?.Watch(isOn ? turns.Wake : null);
+        _access?.Watch(isOn ? turns.Wake : null);
         _hasUpdates &= isOn;
         turns.Connection.KeepAlive(isOn);
     }
 
     private void LeaveFolder()
     {
-        if (_folder is { } folder)
+        if (_access is { HasSelection: true })
         {
             Watch(isOn: false);
-            _folder = null;
-            folder.Close();
+            _access.Close();
+            turns.Connection.Login?.StillHasAccess = null;
         }
     }
 }

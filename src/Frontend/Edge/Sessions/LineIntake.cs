@@ -33,7 +33,7 @@ internal struct LineIntake
 
             var rest = buffer.Slice(consumed);
             var run = isComplete && fault == LineFault.None && line.IsSingleSegment && !rest.IsEmpty
-                ? driver.TakeRun(line.FirstSpan, rest.FirstSpan) : 0;
+                && connection.Login is not { IsDelegated: true } ? driver.TakeRun(line.FirstSpan, rest.FirstSpan) : 0;
             if (isComplete && run == 0)
             {
                 Take(line, fault, driver, time.GetUtcNow());
@@ -47,7 +47,9 @@ internal struct LineIntake
                 break;
             }
 
-            if (!driver.WriteReplies() || connection.Output.UnflushedBytes >= UnflushedMax)
+            // The rights in another user's mailbox are read again before the next line (invariant I11).
+            if (!driver.WriteReplies() || connection.Output.UnflushedBytes >= UnflushedMax
+                || connection.Login is { IsDelegated: true })
             {
                 break;
             }

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
@@ -20,12 +21,30 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
     /// <summary>Each check renews it, so that it follows a rehash of the same password.</summary>
     public PasswordStamp? Password { get; set; } = user.Password;
+
+    /// <summary>The login has opened another mailbox, so its rights are read before every command.</summary>
+    public bool IsDelegated => user.Delegation is not null;
+
+    /// <summary>True from a check of a delegated login until the session has taken input.</summary>
+    public bool IsAccessFresh { get; set; }
+
+    /// <summary>
+    /// Set while the session has another user's folder selected. The background pass calls it, on any thread, after a
+    /// change in the tenant, and ends the session if it returns false. It may throw
+    /// <see cref="StoreUnavailableException"/>.
+    /// </summary>
+    public Func<ValueTask<bool>>? StillHasAccess
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 }
 
 /// <summary>
 /// Ends the sessions of users who are suspended or removed, and those whose password was changed or revoked. After a
 /// change of the directory, made on any node, each session checks its user before it takes more input, and a
-/// background pass finds the sessions that are silent.
+/// background pass finds the sessions that are silent. A session in another user's mailbox does not wait for the
+/// notice of a change, but reads its rights before every command (invariant I11).
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
@@ -39,6 +58,7 @@ internal sealed class LoginWatch : IDisposable
 
     private readonly AccountDirectory _directory;
     private readonly IDirectoryStore _store;
+    private readonly Delegations _delegations;
     private readonly IdleClock _connections;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
@@ -50,28 +70,32 @@ internal sealed class LoginWatch : IDisposable
     private long _version;
 
     /// <param name="directory">Subscribed to the store first, so its cache is cleared before our handler runs.</param>
-    public LoginWatch(AccountDirectory directory, IDirectoryStore store, IdleClock connections, ILogger<LoginWatch> log)
+    public LoginWatch(
+        AccountDirectory directory, IDirectoryStore store, Delegations delegations, IdleClock connections,
+        ILogger<LoginWatch> log)
     {
-        (_directory, _store, _connections, _log) = (directory, store, connections, log);
+        (_directory, _store, _delegations, _connections, _log) = (directory, store, delegations, connections, log);
         store.Changed += OnChanged;
     }
 
     /// <summary>Called by a session before it takes input. Costs one comparison while nothing changes.</summary>
-    public bool IsCheckDue(ConnectionLogin? login) =>
-        login is not null && login.CheckedVersion != Volatile.Read(ref _version);
+    /// <param name="isCommand">False for the data of a message or literal, and if there is no input.</param>
+    public bool IsCheckDue(ConnectionLogin? login, bool isCommand) => login is not null
+        && (login.CheckedVersion != Volatile.Read(ref _version)
+            || (isCommand && login is { IsDelegated: true, IsAccessFresh: false }));
 
     /// <returns>Why the session must end, or null. After an outage of the store, the pass checks again.</returns>
     public async ValueTask<ConnectionEndReason?> CheckAsync(ConnectionLogin login)
     {
-        login.CheckedVersion = Volatile.Read(ref _version);
+        (login.CheckedVersion, login.IsAccessFresh) = (Volatile.Read(ref _version), true);
         try
         {
             return await FindEndReasonAsync(login).ConfigureAwait(false);
         }
         catch (StoreUnavailableException)
         {
-            Schedule(DomainOf(login.User));
-            return null;
+            Schedule(DomainOf(login.User.Address));
+            return login.IsDelegated ? ConnectionEndReason.AccessUnchecked : null;
         }
     }
 
@@ -81,8 +105,7 @@ internal sealed class LoginWatch : IDisposable
         Volatile.Write(ref _isDisposed, true);
     }
 
-    private static string DomainOf(SaslIdentity user) =>
-        DomainName.Fold(user.Address[(user.Address.LastIndexOf('@') + 1)..]);
+    private static string DomainOf(string address) => DomainName.Fold(address[(address.LastIndexOf('@') + 1)..]);
 
     /// <summary>
     /// A user who was added again under the same address has another id. After a move to another tenant, the session
@@ -101,9 +124,18 @@ internal sealed class LoginWatch : IDisposable
         var current = account.PasswordStamp;
         var isValid = user.AppPassword is { } number
             ? account.AppPasswords.Any(device => device.Number == number)
-            : login.Password?.IsSamePassword(current) ?? true;
+            : (user.ProviderSubject is not null || !account.RequiresProvider)
+                && (login.Password?.IsSamePassword(current) ?? true);
         var protocol = ProtocolSwitch.Of(login.Protocol);
         if (!isValid || account.SwitchedOff.HasFlag(protocol) || (account.IsClosed && protocol != UserSwitches.Smtp))
+        {
+            return ConnectionEndReason.LoginRevoked;
+        }
+
+        // The cache may not have the link yet that a login on another node has just made.
+        if (user.ProviderSubject is { } subject && subject != account.ProviderSubject
+            && subject != (await _store.FindAccountAsync(account.LocalPart, account.DomainName, CancellationToken.None)
+                .ConfigureAwait(false))?.ProviderSubject)
         {
             return ConnectionEndReason.LoginRevoked;
         }
@@ -113,7 +145,8 @@ internal sealed class LoginWatch : IDisposable
             login.Password = current;
         }
 
-        return null;
+        return await _delegations.IsStillValidAsync(user, protocol).ConfigureAwait(false)
+            ? null : ConnectionEndReason.AccessWithdrawn;
     }
 
     private void OnChanged(string domain)
@@ -182,13 +215,43 @@ internal sealed class LoginWatch : IDisposable
     private async Task EndSessionsAsync(HashSet<string> domains)
     {
         var isAll = domains.Contains("");
+        HashSet<TenantId?>? tenants = null;
         foreach (var connection in _connections.Connections())
         {
-            if (connection.Login is { User: var user } login && (isAll || domains.Contains(DomainOf(user)))
-                && await FindEndReasonAsync(login).ConfigureAwait(false) is { } reason)
+            if (connection.Login is not { User: var user } login)
+            {
+                continue;
+            }
+
+            var hasAccess = login.StillHasAccess;
+            var isConcerned = isAll || domains.Contains(DomainOf(user.Address))
+                || (user.Delegation is { } other && domains.Contains(DomainOf(other.Address)));
+            if (!isConcerned && (login.IsDelegated || hasAccess is not null))
+            {
+                // A domain that no longer exists may have belonged to any tenant.
+                tenants ??= await FindTenantsAsync(domains).ConfigureAwait(false);
+                isConcerned = tenants.Contains(user.Tenant) || tenants.Contains(null);
+            }
+
+            if (isConcerned && await FindEndReasonAsync(login).ConfigureAwait(false) is { } reason)
             {
                 connection.RequestEnd(reason);
             }
+            else if (isConcerned && hasAccess is not null && !await hasAccess().ConfigureAwait(false))
+            {
+                connection.RequestEnd(ConnectionEndReason.AccessWithdrawn);
+            }
         }
+    }
+
+    private async ValueTask<HashSet<TenantId?>> FindTenantsAsync(HashSet<string> domains)
+    {
+        HashSet<TenantId?> tenants = [];
+        foreach (var domain in domains)
+        {
+            tenants.Add(await _directory.FindTenantAsync(domain, CancellationToken.None).ConfigureAwait(false));
+        }
+
+        return tenants;
     }
 }

@@ -1,9 +1,16 @@
+using System.Net;
 using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
@@ -12,7 +19,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// </summary>
 internal sealed class Logins(
     PasswordVerifier verifier, AppPasswordUses uses, SecurityContexts contexts, EdgeMetrics metrics,
-    LoginRecorder recent, ILogger<Logins> log)
+    LoginRecorder recent, Delegations delegations, AuditLog audit, Func<TokenLogins> tokens, ILogger<Logins> log)
 {
     /// <param name="slot">Where the connection keeps its security context between the steps of an exchange.</param>
     public async ValueTask<SaslAnswer> AskAsync(string protocol, SaslStep.Question question, ContextSlot slot)
@@ -28,6 +35,7 @@ internal sealed class Logins(
                     .ConfigureAwait(false),
                 SaslStep.FindAccount find => await verifier.FindAccountAsync(find, CancellationToken.None)
                     .ConfigureAwait(false),
+                SaslStep.CheckToken check => await tokens().CheckAsync(check).ConfigureAwait(false),
                 _ => await contexts.AskAsync(protocol, question, slot).ConfigureAwait(false),
             };
         }
@@ -45,6 +53,42 @@ internal sealed class Logins(
 
     /// <inheritdoc cref="PasswordVerifier.ExplainAsync"/>
     public ValueTask<string> ExplainAsync(string user) => verifier.ExplainAsync(user, CancellationToken.None);
+
+    /// <summary>Decides whether a person may open the mailbox that the login names.</summary>
+    public async ValueTask<DelegationVerdict> OpenOtherAsync(SaslIdentity person, LoginName name, string protocol)
+    {
+        try
+        {
+            return name.IsContradictory
+                ? new("the user name and the authorization identity name different mailboxes")
+                : await delegations.OpenAsync(person, name.Mailbox!, ProtocolSwitch.Of(protocol)).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException e)
+        {
+            EdgeLog.LoginUnavailable(log, e);
+            return new(e.Message) { IsTemporary = true };
+        }
+    }
+
+    /// <summary>Records a master login. If this returns false, the login must fail.</summary>
+    public async ValueTask<bool> TryAuditMasterAsync(SaslIdentity person, string protocol, IPAddress source)
+    {
+        var mailbox = person.Delegation!;
+        try
+        {
+            using var entry = new AuditScope(
+                new(person.Address, (int)Role.User, EdgeText.Of(source)), "user.master-login", person.Tenant,
+                mailbox.Address, mailbox.Account);
+            await audit.RecordAsync(entry.Set("protocol", null, protocol), CancellationToken.None)
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (StoreUnavailableException e)
+        {
+            EdgeLog.LoginUnavailable(log, e);
+            return false;
+        }
+    }
 
     /// <summary>Counts a POP3 PASS or IMAP LOGIN command. They have no SASL exchange to count them.</summary>
     public void CountPass(string protocol, string command, SaslAnswer answer)

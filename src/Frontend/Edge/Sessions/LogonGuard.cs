@@ -20,6 +20,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private string? _why;
     private bool _isKnown;
     private bool _isTrying;
+    private bool _isRecorded;
     private int _failures;
 
     private SourceKey Source => session.Connection.Forwarded is { } address
@@ -31,7 +32,8 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     /// <summary>Answers a SASL mechanism's request. The first request of each attempt may be delayed.</summary>
     public void Ask(SaslStep.Question question, Action<SaslAnswer> then)
     {
-        var name = NameIn(question);
+        // Failures count against the person, whichever mailbox is named.
+        var name = LoginName.In(question)?.Person;
         if (name is not null)
         {
             _name = LogonName.Of(name);
@@ -44,7 +46,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             return;
         }
 
-        _isTrying = true;
+        (_isTrying, _isRecorded) = (true, false);
         _name = name is null ? null : _name;
         session.Ask(JudgeAsync(), verdict =>
         {
@@ -70,9 +72,10 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         }
 
         _failures = failures;
-        Trace(_why ?? "wrong password");
-        _limits.Failed(_name, Source, _isKnown || IsSourceShared);
-        Forget();
+        if (!_isRecorded)
+        {
+            Fail(isCounted: true);
+        }
     }
 
     /// <summary>Records a successful login. It is safe to call more than once.</summary>
@@ -88,6 +91,10 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             session.Connection.Login = new(user, protocol);
             services.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
+            if (user.Delegation is { } opened)
+            {
+                services.Logins.Recent.Add(opened.Account, protocol, session.Connection.LoginAddress, user.Address);
+            }
         }
 
         Forget();
@@ -115,15 +122,37 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     }
 
     private void AskLogins(SaslStep.Question question, Action<SaslAnswer> then) =>
-        session.Ask(AskAsync(question, _context ??= new()), then);
+        session.Ask(AskAsync(question, _context ??= new()), answer =>
+        {
+            // The session counts a refused token only after the client's next line, which may never come.
+            if (question is SaslStep.CheckToken && answer is SaslAnswer.Account { Identity: null } refused)
+            {
+                Fail(isCounted: !refused.IsExpired);
+                _isRecorded = true;
+            }
+
+            then(answer);
+        });
 
     private async ValueTask<SaslAnswer> AskAsync(SaslStep.Question question, ContextSlot context)
     {
-        var answer = await services.Logins.AskAsync(protocol, question, context).ConfigureAwait(false);
-        if (NameIn(question) is { } name && answer is SaslAnswer.PasswordRefused or SaslAnswer.Keys { Identity: null }
-            or SaslAnswer.Account { Identity: null })
+        var name = LoginName.In(question);
+        var answer = await services.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
+            .ConfigureAwait(false);
+        if (question is SaslStep.CheckToken && answer.FindUser() is { } holder)
         {
-            _why = await services.Logins.ExplainAsync(name).ConfigureAwait(false);
+            name = name?.WithProvenPerson(holder.Address);
+            (_name, _user) = (LogonName.Of(holder.Address), holder.Address);
+        }
+
+        if (answer is SaslAnswer.Account { Refusal: { } why })
+        {
+            _why = why;
+        }
+        else if (name is { Person: var person } && answer is SaslAnswer.PasswordRefused
+            or SaslAnswer.Keys { Identity: null } or SaslAnswer.Account { Identity: null })
+        {
+            _why = await services.Logins.ExplainAsync(person).ConfigureAwait(false);
         }
         else if (ProtocolSwitch.Refuse(answer, ProtocolSwitch.Of(protocol)) is { } refusal)
         {
@@ -133,8 +162,26 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             answer = new SaslAnswer.Unavailable();
         }
+        else if (name is { Mailbox: not null } wanted && answer.FindUser() is { } user)
+        {
+            var verdict = await services.Logins.OpenOtherAsync(user, wanted, protocol).ConfigureAwait(false);
+            _why = verdict.IsTemporary ? null : verdict.Refusal;
+            answer = verdict.IsTemporary ? new SaslAnswer.Unavailable()
+                : answer.WithUser(_why is null ? user with { Delegation = verdict.Granted } : null);
+        }
 
         return answer;
+    }
+
+    private void Fail(bool isCounted)
+    {
+        Trace(_why ?? "wrong password");
+        if (isCounted)
+        {
+            _limits.Failed(_name, Source, _isKnown || IsSourceShared);
+        }
+
+        Forget();
     }
 
     private void Forget() =>
@@ -143,17 +190,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private void Trace(string reason) =>
         services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
 
-    /// <summary>
-    /// Returns the user name in a request, or null. NTLM and GSSAPI reveal it only in their last step.
-    /// </summary>
-    private static string? NameIn(SaslStep.Question question) => question switch
-    {
-        SaslStep.CheckPassword check => check.User,
-        SaslStep.FindKeys find => find.User,
-        SaslStep.FindAccount find => find.Address,
-        _ => null,
-    };
-
     private static bool BeginsAttempt(SaslStep.Question question) =>
-        question is SaslStep.CheckPassword or SaslStep.FindKeys or SaslStep.AcceptToken { IsFirst: true };
+        question is SaslStep.CheckPassword or SaslStep.FindKeys or SaslStep.CheckToken
+            or SaslStep.AcceptToken { IsFirst: true };
 }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Limits;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
@@ -21,8 +20,7 @@ internal sealed class ManageSieveDriver(
     public const string Protocol = "sieve";
 
     private readonly EffectQueue<ManageSieveEffect> _effects = new();
-    private readonly LogonGuard _logons = new(turns, Protocol, services);
-    private AccountId? _permit;
+    private readonly SessionLogin _login = new(turns, Protocol, services);
 
     public int LineOctetsMax => ManageSieveSession.LineBytesMax;
 
@@ -83,12 +81,11 @@ internal sealed class ManageSieveDriver(
 
     public bool CarryOut()
     {
-        if (WriteReplies() || !_effects.TryPeek(out var effect))
+        if (WriteReplies() || !_effects.TryTake(out ManageSieveEffect? effect))
         {
             return false;
         }
 
-        _effects.Dequeue();
         switch (effect)
         {
             case ManageSieveEffect.Reply large:
@@ -99,7 +96,7 @@ internal sealed class ManageSieveDriver(
                 turns.Receive(literal, () => session.Literal(literal.Octets));
                 break;
             case ManageSieveEffect.Authenticate ask:
-                _logons.Ask(ask.Question, answer =>
+                _login.Ask(ask.Question, answer =>
                 {
                     session.Authenticated(answer, _effects.List);
                     NoteLogon();
@@ -117,7 +114,7 @@ internal sealed class ManageSieveDriver(
                 break;
             case ManageSieveEffect.Run run:
                 // Compiling a large script takes too long for the thread that serves the sockets.
-                var owner = SieveOwner.Of(session.User!.Account.Mailbox);
+                var owner = SieveOwner.Of(session.User!.Mailbox);
                 turns.Ask(
                     new ValueTask<ScriptResult>(Task.Run(() => RunAsync(owner, run.Request))),
                     result => ScriptCommands.Respond(result, _effects.List));
@@ -136,11 +133,7 @@ internal sealed class ManageSieveDriver(
     {
     }
 
-    public void Abandon()
-    {
-        _logons.LeaveContext();
-        GiveBackPermit();
-    }
+    public void Abandon() => _login.Abandon();
 
     private static ScriptResult ResultOf(SieveOutcome outcome) => outcome.IsDone
         ? new ScriptResult.Done()
@@ -195,65 +188,27 @@ internal sealed class ManageSieveDriver(
             user.Tenant, ScriptAddresses.Of(SieveLevel.User, script), CancellationToken.None) is { } warning
             ? new ScriptResult.Warned(warning) : ResultOf(outcome);
 
-    private void Admit(SaslIdentity user)
-    {
-        _logons.Succeeded(user);
-        if (binding.MaxConnectionsPerUser is not { } limit)
-        {
-            Admitted(null);
-            return;
-        }
-
-        turns.Ask(services.Limits.AdmitAsync(binding.Edge.Scope, user.Account, turns.Connection.Id, limit), admission =>
+    private void Admit(SaslIdentity user) =>
+        _login.Admit(user, binding.Edge.Scope, binding.MaxConnectionsPerUser, admission =>
         {
             var refusal = admission switch
             {
-                Admission.TooMany => "This user has too many sessions",
-                Admission.Unreachable => "Logins are not possible now; try again later",
+                LoginAdmission.TooMany => "This user has too many sessions",
+                LoginAdmission.Unavailable => "Logins are not possible now; try again later",
                 _ => null,
             };
-            _permit = refusal is null ? user.Account : null;
-            Admitted(refusal);
+            session.Admitted(refusal, _effects.List);
+            turns.Connection.InactivityTimeout =
+                refusal is null ? binding.AuthenticatedTimeout : binding.Edge.InactivityTimeout;
         });
-    }
-
-    private void Admitted(string? refusal)
-    {
-        session.Admitted(refusal, _effects.List);
-        if (refusal is null)
-        {
-            turns.Connection.InactivityTimeout = binding.AuthenticatedTimeout;
-        }
-        else
-        {
-            Release();
-        }
-    }
 
     private void Release()
     {
-        GiveBackPermit();
-        turns.Connection.Login = null;
+        _login.LogOut();
         turns.Connection.InactivityTimeout = binding.Edge.InactivityTimeout;
     }
 
-    private void GiveBackPermit()
-    {
-        if (_permit is { } account)
-        {
-            services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
-            _permit = null;
-        }
-    }
-
-    private void NoteLogon()
-    {
-        _logons.Note(session.LogonFailures);
-        if (!session.IsAuthenticating)
-        {
-            _logons.LeaveContext();
-        }
-    }
+    private void NoteLogon() => _login.EndStep(session.LogonFailures, session.IsAuthenticating);
 
     private void Count(ManageSieveEffect.Reply reply)
     {

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Actors;
-using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Messages;
@@ -21,10 +20,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     private const string Protocol = "pop3";
 
     private readonly EffectQueue<Pop3Effect> _effects = new();
-    private readonly LogonGuard _logons = new(turns, Protocol, services);
+    private readonly SessionLogin _login = new(turns, Protocol, services);
     private IBodyStore _bodies = services.Bodies;
     private ReadAhead _ahead = new(services.Bodies);
-    private AccountId? _permit;
     private MaildropSnapshot? _snapshot;
     private string? _source;
     private MessageOut? _message;
@@ -83,28 +81,21 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public bool WriteReplies()
     {
-        while (_effects.TryPeek(out var effect))
+        while (_effects.TryTake(out Pop3Effect.Reply? reply))
         {
-            if (effect is not Pop3Effect.Reply reply)
-            {
-                return false;
-            }
-
-            _effects.Dequeue();
             Write(reply.Value);
         }
 
-        return true;
+        return _effects.IsEmpty;
     }
 
     public bool CarryOut()
     {
-        if (WriteReplies() || !_effects.TryPeek(out var effect))
+        if (WriteReplies() || !_effects.TryTake(out Pop3Effect? effect))
         {
             return false;
         }
 
-        _effects.Dequeue();
         switch (effect)
         {
             case Pop3Effect.SendMessage send:
@@ -113,8 +104,8 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
             case Pop3Effect.SendListing listing:
                 turns.Send(new ListingOut(session.NewListing(listing.Kind)), static () => { });
                 break;
-            case Pop3Effect.OpenMaildrop open:
-                Open(open.Account);
+            case Pop3Effect.OpenMaildrop:
+                Open(session.ProvenIdentity!);
                 break;
             case Pop3Effect.Update update:
                 turns.Ask(UpdateAsync(update), isRemoved =>
@@ -128,7 +119,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
                 });
                 break;
             case Pop3Effect.Authenticate ask:
-                _logons.Ask(ask.Question, LoggedIn);
+                _login.Ask(
+                    ask.Question, answer => Answer(new Pop3Answer.Sasl(answer)),
+                    session.CommandName == "PASS" ? "PASS" : null);
                 break;
             case Pop3Effect.StartTls:
                 turns.StartTls(() => Answer(
@@ -148,10 +141,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     public void Abandon()
     {
-        _logons.LeaveContext();
+        _login.Abandon();
         _message?.Release();
         _ahead.Release();
-        GiveBackPermit();
     }
 
     private void Answer(Pop3Answer answer)
@@ -162,14 +154,8 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
             session.IsAuthenticated ? binding.AuthenticatedTimeout : binding.PreAuthenticatedTimeout;
     }
 
-    private void NoteLogon()
-    {
-        _logons.Note(session.LogonFailures);
-        if (session.Expects != Pop3Expects.Answer && session.State != Pop3States.Sasl)
-        {
-            _logons.LeaveContext();
-        }
-    }
+    private void NoteLogon() => _login.EndStep(
+        session.LogonFailures, session.Expects == Pop3Expects.Answer || session.State == Pop3States.Sasl);
 
     private void Write(Pop3Reply reply)
     {
@@ -177,42 +163,19 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         services.Metrics.Replied(Protocol, reply.IsOk ? "ok" : "err");
     }
 
-    private void LoggedIn(SaslAnswer answer)
-    {
-        if (session.CommandName == "PASS")
+    private void Open(SaslIdentity user) =>
+        _login.Admit(user, binding.Edge.Scope, binding.MaxConnectionsPerUser, admission =>
         {
-            services.Logins.CountPass(Protocol, "PASS", answer);
-        }
-
-        Answer(new Pop3Answer.Sasl(answer));
-    }
-
-    private void Open(AccountId account)
-    {
-        _logons.Succeeded(session.ProvenIdentity!);
-        if (binding.MaxConnectionsPerUser is not { } limit)
-        {
-            turns.Ask(OpenAsync(account.Mailbox), Opened);
-            return;
-        }
-
-        turns.Ask(services.Limits.AdmitAsync(binding.Edge.Scope, account, turns.Connection.Id, limit), admission =>
-        {
-            switch (admission)
+            if (admission == LoginAdmission.Admitted)
             {
-                case Admission.TooMany:
-                    Answer(Pop3Answer.InUse.Instance);
-                    break;
-                case Admission.Unreachable:
-                    Answer(Pop3Answer.Unavailable.Instance);
-                    break;
-                default:
-                    _permit = account;
-                    turns.Ask(OpenAsync(account.Mailbox), Opened);
-                    break;
+                turns.Ask(OpenAsync(user.Mailbox), Opened);
+            }
+            else
+            {
+                Answer(admission == LoginAdmission.TooMany
+                    ? Pop3Answer.InUse.Instance : Pop3Answer.Unavailable.Instance);
             }
         });
-    }
 
     private async ValueTask<MaildropSnapshot?> OpenAsync(MailboxId mailbox)
     {
@@ -240,21 +203,12 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         _snapshot = snapshot;
         if (snapshot is null)
         {
-            GiveBackPermit();
+            _login.LogOut();
             Answer(Pop3Answer.Unavailable.Instance);
         }
         else
         {
             Answer(new Pop3Answer.MaildropOpened(snapshot));
-        }
-    }
-
-    private void GiveBackPermit()
-    {
-        if (_permit is { } account)
-        {
-            services.Limits.Release(binding.Edge.Scope, account, turns.Connection.Id);
-            _permit = null;
         }
     }
 

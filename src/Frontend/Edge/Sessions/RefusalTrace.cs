@@ -1,4 +1,5 @@
 using MailCluster.Actors.Tracing;
+using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
@@ -56,7 +57,8 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
                 default, TraceKind.Removed, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
                 Sender: TraceHeaders.AddressOf(received.From), Recipient: TraceHeaders.AddressOf(gone.Path),
                 User: session.User?.Address ?? "",
-                Reason: accepted is null ? "discarded by a milter" : "removed from the recipients by a milter"));
+                Reason: ReportInspector.IsReportAddress(gone) ? "read as a report"
+                    : accepted is null ? "discarded by a milter" : "removed from the recipients by a milter"));
         }
     }
 

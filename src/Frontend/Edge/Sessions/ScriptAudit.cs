@@ -22,7 +22,9 @@ internal static class ScriptAudit
         };
 
         AuditScope Entry(string action, string? script) =>
-            new AuditScope(new(user.Address, (int)Role.User, source), action, user.Tenant, user.Address, user.Account)
+            new AuditScope(
+                new(user.Address, (int)Role.User, source), action, user.Tenant,
+                user.Delegation?.Address ?? user.Address, user.Delegation?.Account ?? user.Account)
                 .Set("script", null, script).Set("protocol", null, "ManageSieve");
     }
 }

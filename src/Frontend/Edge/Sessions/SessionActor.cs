@@ -228,16 +228,19 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             _connection.Input.AdvanceTo(buffer.Start);
             SendLastLine(why);
         }
-        else if (_services.LoginWatch.IsCheckDue(_connection.Login) && !CheckLogin(read))
+        else if (_services.LoginWatch.IsCheckDue(_connection.Login, isCommand: _incoming is null && !buffer.IsEmpty)
+            && !CheckLogin(read))
         {
             return;
         }
         else if (_incoming is { } octets)
         {
+            _connection.Login?.IsAccessFresh = false;
             TakeOctets(octets, read);
         }
         else
         {
+            _connection.Login?.IsAccessFresh = false;
             var isAll = _lines.Take(ref buffer, _driver!, _connection, _services.Time);
             // Mark a partial line as examined, so that the next read waits. Unprocessed lines must be read again.
             _connection.Input.AdvanceTo(buffer.Start, isAll ? buffer.End : buffer.Start);

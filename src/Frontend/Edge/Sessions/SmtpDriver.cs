@@ -35,7 +35,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     private const int RandomIdDigits = 24;
 
     private readonly EffectQueue<SmtpEffect> _effects = new();
-    private readonly LogonGuard _logons = new(turns, Protocol, services);
+    private readonly SessionLogin _login = new(turns, Protocol, services);
     private readonly RefusalTrace _refusals = new(turns, session, services.Trace);
     private BodySpool? _body;
     private SubmissionFilter? _submission;
@@ -104,14 +104,8 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     public bool WriteReplies()
     {
-        while (_effects.TryPeek(out var effect))
+        while (_effects.TryTake(out SmtpEffect.Reply? reply))
         {
-            if (effect is not SmtpEffect.Reply reply)
-            {
-                return false;
-            }
-
-            _effects.Dequeue();
             turns.Connection.Output.Write(reply.Value.Wire.Span);
             services.Metrics.Replied(
                 Protocol, reply.Value.Code switch { < 300 => "2", < 400 => "3", < 500 => "4", _ => "5" });
@@ -121,17 +115,16 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             }
         }
 
-        return true;
+        return _effects.IsEmpty;
     }
 
     public bool CarryOut()
     {
-        if (WriteReplies() || !_effects.TryPeek(out var effect))
+        if (WriteReplies() || !_effects.TryTake(out SmtpEffect? effect))
         {
             return false;
         }
 
-        _effects.Dequeue();
         switch (effect)
         {
             case SmtpEffect.Hold hold:
@@ -166,7 +159,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
                 break;
             case SmtpEffect.Authenticate ask:
                 turns.Connection.Forward(session.ForwardedAddress);
-                _logons.Ask(ask.Question, answer => Answer(new SmtpAnswer.Sasl(answer)));
+                _login.Ask(ask.Question, answer => Answer(new SmtpAnswer.Sasl(answer)));
                 break;
             case SmtpEffect.StartTls:
                 turns.StartTls(() => Answer(new SmtpAnswer.TlsStarted(
@@ -192,7 +185,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     public void Abandon()
     {
-        _logons.LeaveContext();
+        _login.Abandon();
         Discard();
     }
 
@@ -206,15 +199,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     private void NoteLogon()
     {
-        _logons.Note(session.LogonFailures);
+        _login.EndStep(session.LogonFailures, session.State == SmtpStates.Sasl);
         if (session.User is not null)
         {
-            _logons.Succeeded(session.User);
-        }
-
-        if (session.State != SmtpStates.Sasl)
-        {
-            _logons.LeaveContext();
+            _login.Succeeded(session.User);
         }
     }
 
@@ -259,6 +247,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             }
 
             var party = Party();
+            if (party.Login is null && services.Feedback.Reader is { } reader
+                && await reader.ResolveAsync(asked.Path).ConfigureAwait(false) is { } reportAddress)
+            {
+                return new SmtpAnswer.Recipient(reportAddress);
+            }
+
             var verdict = await ResolveAsync(asked.Path, asked.From, party, asked.DeclaredOctets).ConfigureAwait(false);
             if (verdict is not RecipientVerdict.Local local)
             {
@@ -356,16 +350,16 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _submission = null;
         var inspectors = transaction.User is not null && MayLeaveTenant(transaction)
             ? binding.Inspectors.Insert(0, new AuthorInspector(services.Recipients, _sending!)) : binding.Inspectors;
+        inspectors = transaction.User is { } user && SharedSenderInspector.AppliesTo(body.Head.Span, user)
+            ? inspectors.Add(new SharedSenderInspector(services.Recipients, _sending!)) : inspectors;
         inspectors = ReturnInspector.AppliesTo(transaction)
             ? inspectors.Add(new ReturnInspector(services.Recipients)) : inspectors;
+        inspectors = transaction.User is null && services.Feedback.Reader is { } reader
+            && ReportInspector.AppliesTo(transaction) ? inspectors.Add(reader) : inspectors;
         _invitation = body.Headers.HasCalendarPart && services.AppliesInvitations ? new(services.Recipients) : null;
         inspectors = _invitation is null || transaction.User is null ? inspectors : inspectors.Add(_invitation);
-        if (_client is not null)
-        {
-            inspectors = inspectors.Add(
-                new PolicyInspector(services.Policy.Sorter, _client, body.Headers.LocalReceivedFields));
-        }
-
+        inspectors = services.Policy.AddInspectors(
+            inspectors, _client, IsFromUntrustedClient(transaction), body.Headers.LocalReceivedFields);
         if (inspectors.IsEmpty)
         {
             Commit(body, transaction, ArrivalOrigin.Of(transaction, IsFromHost));
@@ -391,6 +385,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
 
     private void Inspected(BodySpool body, InspectionOutcome outcome, ArrivedMessage arrived)
     {
+        services.Feedback.Count(arrived, outcome, body.Head.Span);
         if (outcome.Envelope is { } envelope)
         {
             Commit(body, envelope, ArrivalOrigin.Of(arrived, envelope.From), arrived.Findings.Sorted);
@@ -418,11 +413,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             ? MessageTraits.SenderChecked : 0;
         var message = new AcceptedMessage(
             body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, transaction,
-            body.Traits | checks | (_invitation?.Traits ?? MessageTraits.None),
+            body.Traits | checks | (_invitation?.Traits ?? default) | (sorted?.Traits ?? default),
             EdgeText.Of(turns.Connection.Remote.Address))
         {
             Span = _span?.Context ?? default,
             Note = _sending?.Note,
+            SharedSender = _sending?.SharedMailbox,
             Origin = origin,
         };
         _span?.AddEvent(new("received"));
@@ -434,6 +430,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             {
                 Messages++;
                 _sending?.Accepted();
+                services.Policy.Correspondents?.Note(transaction);
                 _refusals.Note(transaction, body.Body);
             }
             else

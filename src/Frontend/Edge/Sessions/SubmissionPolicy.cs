@@ -1,4 +1,5 @@
 using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -13,6 +14,9 @@ internal sealed class SubmissionPolicy(SendingPolicy policy)
     /// <summary>The first sender or author address that needed a send-as grant, or null.</summary>
     public string? SentAs { get; set; }
 
+    /// <summary>The shared mailbox that owns the author's address, if the user sends as its member.</summary>
+    public AccountRecord? SharedMailbox { get; set; }
+
     /// <summary>True if a recipient since the last message is in another tenant, or leads to one.</summary>
     public bool ChangesTenant { get; set; }
 
@@ -21,14 +25,17 @@ internal sealed class SubmissionPolicy(SendingPolicy policy)
     {
         (null, false) => null,
         (null, true) => "client address hidden",
-        (_, false) => $"sent as {SentAs} by a grant",
-        _ => $"sent as {SentAs} by a grant, client address hidden",
+        (_, false) => $"sent as {SentAs} by {Right}",
+        _ => $"sent as {SentAs} by {Right}, client address hidden",
     };
 
+    private string Right => SharedMailbox is null ? "a grant" : "a member";
+
     /// <summary>Call it at RCPT, because the Received field is written when the data begins.</summary>
-    /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask BeginAsync(SaslIdentity user) =>
-        (HidesClient, SentAs) = (await policy.HidesClientAsync(user.Tenant).ConfigureAwait(false), null);
+        (HidesClient, SentAs, SharedMailbox) =
+            (await policy.HidesClientAsync(user.Tenant).ConfigureAwait(false), null, null);
 
     public void Accepted()
     {

@@ -24,9 +24,11 @@ internal sealed class QuietCollection : IDisposable
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>The allocation at the last release. The heaps belong to the process, so its nodes share this.</summary>
+    private static long s_allocated;
+
     private readonly IdleClock _clock;
     private readonly ITimer _timer;
-    private long _allocated;
     private long _looked;
     private bool _isDone;
 
@@ -49,13 +51,17 @@ internal sealed class QuietCollection : IDisposable
             return;
         }
 
-        if (isBusy || allocated - _allocated < (_isDone ? WorthwhileAgainOctets : WorthwhileOctets))
+        // The timer keeps firing during a slow release, and must not begin another.
+        var released = Volatile.Read(ref s_allocated);
+        if (isBusy || allocated - released < (_isDone ? WorthwhileAgainOctets : WorthwhileOctets)
+            || Interlocked.CompareExchange(ref s_allocated, allocated, released) != released)
         {
             return;
         }
 
         ProcessHeaps.Release();
-        _allocated = _looked = GC.GetTotalAllocatedBytes();
+        _looked = GC.GetTotalAllocatedBytes();
+        Volatile.Write(ref s_allocated, _looked);
         _isDone = true;
     }
 }

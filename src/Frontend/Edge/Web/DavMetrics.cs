@@ -31,7 +31,8 @@ internal sealed class DavMetrics
             "mailcluster.dav.logins", "{login}",
             "CalDAV and CardDAV logins, by scheme and verdict. A connection that repeats its password counts once.")
             .WithSeries(
-                ("scheme", ["Basic", "Negotiate"]), ("verdict", ["accepted", "refused", "malformed", "unavailable"]));
+                ("scheme", ["Basic", "Negotiate", "Bearer"]),
+                ("verdict", ["accepted", "refused", "malformed", "unavailable"]));
     }
 
     public void Answered(string method, int status, TimeSpan duration)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -44,22 +45,29 @@ internal static class Append
             return;
         }
 
-        Folders.Find(session, name, folder => Put(session, folder.Id, messages), "TRYCREATE");
+        Folders.Find(session, name, AccessRights.Insert, folder => Put(session, folder, messages));
     }
 
-    private static void Put(ImapSession session, FolderId folder, ImmutableArray<PutMessage> messages)
+    private static void Put(ImapSession session, FolderRow folder, ImmutableArray<PutMessage> messages)
     {
         var octets = messages.Sum(static message => (long)message.Octets);
-        session.Ask(new ImapEffect.Change(new MailboxChange.Put(folder, messages), octets), changed =>
+        var put = new ImapEffect.Change(new MailboxChange.Put(folder.Id, messages), octets) { Access = folder.Access };
+        session.Ask(put, changed =>
         {
             if (changed.Outcome == ChangeOutcome.Done)
             {
-                session.Ok("APPEND completed", $"APPENDUID {changed.UidValidity.Value} {UidsOf(changed, messages)}");
+                // UIDs are told only to a user who may select the folder (RFC 4315 §3).
+                session.Ok("APPEND completed", !folder.Rights.Has(AccessRights.Read) ? null
+                    : $"APPENDUID {changed.UidValidity.Value} {UidsOf(changed, messages)}");
+            }
+            else if (changed.Outcome == ChangeOutcome.LimitReached && !folder.Rights.Has(AccessRights.Read))
+            {
+                PutWithKnownKeywords(session, folder, messages, []);
             }
             else if (changed.Outcome == ChangeOutcome.LimitReached)
             {
                 session.Ask(
-                    new ImapEffect.ReadFolder(folder),
+                    new ImapEffect.ReadFolder(folder.Id) { Access = folder.Access },
                     opened => PutWithKnownKeywords(session, folder, messages, opened.View?.Keywords ?? []));
             }
             else
@@ -71,7 +79,7 @@ internal static class Append
 
     /// <summary>Setting flags is only a SHOULD (RFC 9051 §6.3.12): keywords that do not fit are dropped.</summary>
     private static void PutWithKnownKeywords(
-        ImapSession session, FolderId folder, ImmutableArray<PutMessage> messages, ImmutableArray<string> keywords)
+        ImapSession session, FolderRow folder, ImmutableArray<PutMessage> messages, ImmutableArray<string> keywords)
     {
         var known = keywords.ToHashSet(StringComparer.OrdinalIgnoreCase);
         if (messages.All(message => known.IsSupersetOf(message.Keywords)))

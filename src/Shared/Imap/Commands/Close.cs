@@ -13,7 +13,8 @@ internal static class Close
         }
         else
         {
-            Expunge.Remove(session, null, () => Leave(session));
+            // Without the right to expunge, CLOSE only deselects (RFC 4314 §4).
+            Expunge.Remove(session, null, () => Leave(session), isOptional: true);
         }
     }
 

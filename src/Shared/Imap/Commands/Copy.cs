@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -27,7 +29,7 @@ internal static class Copy
         var selection = session.Selection!;
         if (isMove && selection.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox is open read-only");
+            Folders.RefuseReadOnly(session);
         }
         else if (!isUid && !set.IsWithin(selection.View))
         {
@@ -37,7 +39,7 @@ internal static class Copy
         {
             ImmutableArray<FolderMessage> messages =
                 [.. selection.Find(set, isUid).Select(index => selection.View[index])];
-            Folders.Find(session, name, folder => Put(session, messages, folder, isMove, attempt: 1), "TRYCREATE");
+            Folders.Find(session, name, AccessRights.Insert, to => Put(session, messages, to, isMove, attempt: 1));
         }
     }
 
@@ -81,11 +83,17 @@ internal static class Copy
         var put = isMove ? Moving(messages, view, to.Id)
             : new MailboxChange.Put(to.Id, [.. messages.Select(message => Of(message, view))]);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
-        var isToTrash = to.Id != view.Folder
+        var isToTrash = !session.Selection!.Is(to)
             && string.Equals(to.SpecialUse, SpecialUses.Trash, StringComparison.OrdinalIgnoreCase);
-        session.Ask(new ImapEffect.Change(put, octets) { IsCopyToTrash = isToTrash }, changed =>
+        var change = new ImapEffect.Change(put, octets)
         {
-            var code = CopyUid(messages, changed.PartsMade(messages.Length));
+            Access = to.Access, IsCopyToTrash = isToTrash, IsFromSelected = true,
+            Lesson = LessonRules.OfCopy(session.Selection.Role, LessonRules.RoleOf(to), messages.Length),
+        };
+        session.Ask(change, changed =>
+        {
+            // UIDs are told only to a user who may select the folder (RFC 4315 §3).
+            var code = to.Rights.Has(AccessRights.Read) ? CopyUid(messages, changed.PartsMade(messages.Length)) : null;
             if (isMove && code is not null)
             {
                 // Send COPYUID before the expunges (RFC 6851 §4.3), even if a large MOVE stopped partway.

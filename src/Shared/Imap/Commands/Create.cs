@@ -1,4 +1,5 @@
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -37,31 +38,42 @@ internal static class Create
         {
             if (folders.Find(name) is not null)
             {
-                session.No("ALREADYEXISTS", "The mailbox already exists");
-                return;
+                session.No(AccessDenial.Exists);
             }
-
-            var create = new MailboxChange.CreateFolders(
-                [.. folders.MissingFor(name).Select(each => new NewFolder(each, each == name ? use : null))]);
-            session.Ask(new ImapEffect.Change(create), changed =>
+            else if (folders.Namespace?.Contains(name) != true)
             {
-                if (changed.Outcome == ChangeOutcome.Done)
-                {
-                    session.Ask(
-                        new ImapEffect.ListFolders(), now => Complete(session, now.Find(name)),
-                        () => Complete(session, null));
-                }
-                else
-                {
-                    Folders.Refuse(session, changed.Outcome);
-                }
-            });
+                Run(session, name, new ImapEffect.Change(new MailboxChange.CreateFolders(
+                    [.. folders.MissingFor(name).Select(each => new NewFolder(each, each == name ? use : null))])));
+            }
+            else if (use is null)
+            {
+                Run(session, name, new ImapEffect.CreateShared(name));
+            }
+            else
+            {
+                session.No("USEATTR", "Another user's mailbox cannot get a special use");
+            }
         });
     }
 
+    private static void Run(ImapSession session, string name, ImapEffect.Question<MailboxChanged> create) =>
+        session.Ask(create, changed =>
+        {
+            if (changed.Outcome == ChangeOutcome.Done)
+            {
+                session.Ask(
+                    Folders.Lookup(name, AccessRights.Lookup), now => Complete(session, now.Find(name)),
+                    () => Complete(session, null));
+            }
+            else
+            {
+                Folders.Refuse(session, changed.Outcome);
+            }
+        });
+
     /// <summary>Sends the OK with the new folder's MAILBOXID (RFC 8474 §4.1).</summary>
     private static void Complete(ImapSession session, FolderRow? folder) => session.Ok(
-        "CREATE completed", folder is null ? null : $"MAILBOXID ({ObjectIds.Of(folder.Id, folder.UidValidity)})");
+        "CREATE completed", folder is null ? null : $"MAILBOXID ({ObjectIds.Of(folder, folder.UidValidity)})");
 
     /// <param name="use">
     /// Null for an empty list. Several uses are joined by spaces, which the caller then rejects.

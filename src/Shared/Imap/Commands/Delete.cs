@@ -1,4 +1,5 @@
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -15,7 +16,7 @@ internal static class Delete
             return;
         }
 
-        Folders.Find(session, name, folder =>
+        Folders.Find(session, name, AccessRights.DeleteFolder, folder =>
         {
             if (folder.Id == FolderId.Inbox)
             {
@@ -23,13 +24,14 @@ internal static class Delete
                 return;
             }
 
-            if (session.Selection?.View.Folder == folder.Id)
+            if (session.Selection?.Is(folder) == true)
             {
                 session.Output.Say("* OK [CLOSED] No mailbox is selected now\r\n");
                 session.Leave();
             }
 
-            Folders.Change(session, new MailboxChange.DeleteFolder(folder.Id), "DELETE completed");
+            var delete = new ImapEffect.Change(new MailboxChange.DeleteFolder(folder.Id)) { Access = folder.Access };
+            Folders.Change(session, delete, "DELETE completed");
         });
     }
 }

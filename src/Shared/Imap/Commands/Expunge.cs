@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -46,17 +47,20 @@ internal static class Expunge
 
     /// <summary>Removes the messages that are marked \Deleted now, by this or any other session.</summary>
     /// <param name="only">The UIDs to consider, or null for all.</param>
-    public static void Remove(ImapSession session, SequenceSet? only, Action then, int attempt = 1) =>
+    /// <param name="isOptional">Nothing is removed without the right, but that is no error.</param>
+    public static void Remove(
+        ImapSession session, SequenceSet? only, Action then, bool isOptional = false, int attempt = 1) =>
         session.Ask(new ImapEffect.Refresh(default), opened =>
         {
-            if (opened.View is not { } view)
+            var mayRemove = session.Selection!.Rights.Has(AccessRights.Expunge);
+            if (opened.View is not { } view || (isOptional && !mayRemove))
             {
                 then();
                 return;
             }
 
             var deleted = Deleted(view, only);
-            if (deleted.IsEmpty)
+            if (deleted.IsEmpty && mayRemove)
             {
                 then();
                 return;
@@ -71,7 +75,7 @@ internal static class Expunge
                 }
                 else if (changed.Outcome == ChangeOutcome.Conflict && attempt < AttemptsMax)
                 {
-                    Remove(session, only, then, attempt + 1);
+                    Remove(session, only, then, isOptional, attempt + 1);
                 }
                 else
                 {
@@ -84,7 +88,7 @@ internal static class Expunge
     {
         if (session.Selection!.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox is open read-only");
+            Folders.RefuseReadOnly(session);
         }
 
         return !session.Selection.IsReadOnly;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -101,7 +102,8 @@ internal static class Fetch
     private static void See(ImapSession session, FetchPlan plan, ImmutableArray<int> indexes)
     {
         var selection = session.Selection!;
-        ImmutableArray<MessageNumber> unseen = plan.SetsSeen && !selection.IsReadOnly
+        var setsSeen = plan.SetsSeen && !selection.IsReadOnly && selection.Rights.Has(AccessRights.Seen);
+        ImmutableArray<MessageNumber> unseen = setsSeen
             ? [.. indexes.Select(index => selection.View[index]).Where(static message => !message.IsSeen)
                 .Select(static message => message.Number)]
             : [];

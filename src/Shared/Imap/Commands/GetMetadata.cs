@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -38,7 +39,7 @@ internal static class GetMetadata
         }
         else
         {
-            Folders.Find(session, name, folder => then(folder));
+            Folders.Find(session, name, AccessRights.Lookup, folder => then(folder));
         }
     }
 

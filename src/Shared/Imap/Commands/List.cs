@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// LIST (RFC 9051 §6.3.9), with the options of RFC 5258 §3, RFC 5819 §2 and RFC 6154 §2. An empty pattern requests the
-/// hierarchy separator.
+/// LIST (RFC 9051 §6.3.9), with the options of RFC 5258 §3, RFC 5819 §2, RFC 6154 §2 and RFC 8440 §3. An empty pattern
+/// requests the hierarchy separator.
 /// </summary>
 internal static class List
 {
@@ -35,7 +36,7 @@ internal static class List
             return;
         }
 
-        session.Ask(new ImapEffect.ListFolders(WithCounts: options.Status is { NeedsCounts: true }), folders =>
+        session.Ask(Question(patterns, withCounts: options.Status is { NeedsCounts: true }), folders =>
         {
             foreach (var folder in options.Choose(new ListedFolders(folders, options.IsSubscribed), patterns))
             {
@@ -45,6 +46,13 @@ internal static class List
             session.Ok("LIST completed");
         });
     }
+
+    /// <summary>Asks for the folders of other users only if a pattern could match one.</summary>
+    public static ImapEffect.ListFolders Question(ImmutableArray<string> patterns, bool withCounts) => new(withCounts)
+    {
+        WithShares = patterns.Any(static pattern => pattern is ['*' or '%', ..]
+            || pattern.StartsWith(SharedNamespace.UsualPrefix[0])),
+    };
 
     /// <summary>
     /// Parses a reference and either one pattern or a list in parentheses. Patterns with wildcards are limited to about
@@ -87,6 +95,7 @@ internal static class List
         private bool _isRecursive;
         private bool _isExtended;
         private bool _saysSubscribed;
+        private bool _saysRights;
 
         public bool IsSubscribed { get; private set; }
 
@@ -156,6 +165,9 @@ internal static class List
                     case "SUBSCRIBED":
                         _saysSubscribed = true;
                         break;
+                    case "MYRIGHTS":
+                        _saysRights = true;
+                        break;
                     case "CHILDREN" or "SPECIAL-USE":
                         // These attributes are always returned.
                         break;
@@ -184,9 +196,25 @@ internal static class List
         public void Write(ImapSession session, ListedFolder folder)
         {
             var output = session.Output;
+            if (Status is not null && folder.Row?.Rights.Has(AccessRights.Read) == false)
+            {
+                folder = folder with { IsUnselectable = true };
+            }
+
             ImapResponses.List(output, folder, _isExtended, _saysSubscribed, session.IsUtf8);
             output.Say(_isRecursive && folder.HasSubscribedBelow ? " (\"CHILDINFO\" (\"SUBSCRIBED\"))\r\n" : "\r\n");
-            if (Status is not null && folder.Row is { } row)
+            if (IsSubscribed && !folder.IsSubscribed)
+            {
+                // The folder is listed only for its children (RFC 5819 §2, RFC 8440 §3).
+                return;
+            }
+
+            if (_saysRights && folder.Row is not null)
+            {
+                MyRights.Write(session, folder.Row);
+            }
+
+            if (Status is not null && folder is { Row: { } row, IsUnselectable: false })
             {
                 Status.Write(output, row, session.IsUtf8, session.Options.MaxMessageSize);
             }

@@ -16,7 +16,7 @@ internal static class Lsub
         }
 
         var isOneLevel = patterns[0].EndsWith('%');
-        session.Ask(new ImapEffect.ListFolders(), folders =>
+        session.Ask(List.Question(patterns, withCounts: false), folders =>
         {
             foreach (var folder in new ListedFolders(folders, withSubscriptions: true).Matching(patterns))
             {

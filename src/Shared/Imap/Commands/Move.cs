@@ -1,7 +1,8 @@
 namespace MailCluster.Shared.Imap.Commands;
 
 /// <summary>
-/// MOVE (RFC 9051 §6.4.8). Each message moves in one commit, so it is always in exactly one of the two folders.
+/// MOVE (RFC 9051 §6.4.8). Within one user's folders, each message moves in one commit, so it is always in exactly one
+/// of them. Between users, it is copied first and then removed.
 /// </summary>
 internal static class Move
 {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -32,6 +33,12 @@ internal static class Rename
 
     private static void Execute(ImapSession session, MailboxFolders folders, string from, string to)
     {
+        if (folders.Namespace is { } others && (others.Contains(from) || others.Contains(to)))
+        {
+            Folders.Change(session, new ImapEffect.RenameShared(from, to), "RENAME completed");
+            return;
+        }
+
         ImmutableArray<NewFolder> made = [.. folders.MissingFor(to).Select(static each => new NewFolder(each, null))];
 
         // The old name may exist only as the parent of other folders.
@@ -47,11 +54,12 @@ internal static class Rename
         }
         else if (from == FolderName.Inbox)
         {
-            session.Ask(new ImapEffect.Change(new MailboxChange.CreateFolders(made)), changed =>
+            var create = new ImapEffect.Change(new MailboxChange.CreateFolders(made)) { InheritsNothing = true };
+            session.Ask(create, changed =>
             {
                 if (changed.Outcome == ChangeOutcome.Done)
                 {
-                    Folders.Find(session, to, empty => SetMetadata.CopyFromInbox(
+                    Folders.Find(session, to, AccessRights.Lookup, empty => SetMetadata.CopyFromInbox(
                         session, folders.Find(from)!, empty, () => EmptyInbox(session, empty.Id, attempt: 1)));
                 }
                 else

@@ -1,4 +1,6 @@
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -27,8 +29,8 @@ internal static class Select
         }
 
         session.Leave();
-        Folders.Find(session, name, (folder, all) => session.Ask(
-            new ImapEffect.OpenFolder(folder.Id, isReadOnly),
+        Folders.Find(session, name, AccessRights.Read, (folder, all) => session.Ask(
+            new ImapEffect.OpenFolder(folder.Id, isReadOnly) { Access = folder.Access },
             opened =>
             {
                 if (opened.View is not { } view)
@@ -38,12 +40,18 @@ internal static class Select
                 }
 
                 // IMAP4rev2 has no \Recent (RFC 9051 §2.3.2).
-                session.Open(new(view, isReadOnly, session.IsRevision2 ? new Uid(uint.MaxValue) : folder.RecentFrom));
+                var recentFrom = session.IsRevision2 ? new Uid(uint.MaxValue) : folder.RecentFrom;
+                var mayChange = !isReadOnly && folder.Rights.HasAny(AccessRules.Changing);
+                session.Open(new(view, !mayChange, recentFrom)
+                {
+                    Access = folder.Access, Role = LessonRules.RoleOf(folder),
+                });
                 session.Selection!.TakeRecent(opened);
-                Describe(session);
+                Describe(session, folder);
                 if (session.IsRevision2)
                 {
                     var listed = new ListedFolders(all, withSubscriptions: false).Of(folder);
+                    listed = folder.Access is { IsInNamespace: true } ? listed with { HasChildren = null } : listed;
                     ImapResponses.List(session.Output, listed, isExtended: true, saysSubscribed: true, isUtf8: true);
                     session.Output.Say("\r\n");
                 }
@@ -61,7 +69,8 @@ internal static class Select
     private static void End(ImapSession session, FolderRow folder, bool isReadOnly)
     {
         // EXAMINE leaves \Recent alone. It writes only once to an imported folder, whose UIDs are final from then on.
-        var uidNext = isReadOnly ? new Uid(1) : session.Selection!.View.UidNext;
+        var takesRecent = !isReadOnly && folder.Rights.Has(AccessRights.Seen);
+        var uidNext = !takesRecent ? new Uid(1) : session.Selection!.View.UidNext;
         if (uidNext.Value > folder.RecentFrom.Value)
         {
             // A failure here is harmless: the same messages are reported as \Recent again.
@@ -76,7 +85,7 @@ internal static class Select
         }
     }
 
-    private static void Describe(ImapSession session)
+    private static void Describe(ImapSession session, FolderRow folder)
     {
         var selection = session.Selection!;
         var view = selection.View;
@@ -95,7 +104,7 @@ internal static class Select
             }
         }
 
-        output.Say($"* OK [MAILBOXID ({ObjectIds.Of(view.Folder, view.UidValidity)})] Permanent mailbox ID\r\n");
+        output.Say($"* OK [MAILBOXID ({ObjectIds.Of(folder, view.UidValidity)})] Permanent mailbox ID\r\n");
         output.Say($"* OK [UIDVALIDITY {view.UidValidity.Value}] UIDs are valid\r\n");
         output.Say($"* OK [UIDNEXT {view.UidNext.Value}] Predicted next UID\r\n");
         ImapResponses.HighestModSeq(output, view);
@@ -103,5 +112,6 @@ internal static class Select
 
     private static void Complete(ImapSession session, bool isReadOnly) =>
         session.OkAtOnce(
-            isReadOnly ? "EXAMINE completed" : "SELECT completed", isReadOnly ? "READ-ONLY" : "READ-WRITE");
+            isReadOnly ? "EXAMINE completed" : "SELECT completed",
+            session.Selection!.IsReadOnly ? "READ-ONLY" : "READ-WRITE");
 }

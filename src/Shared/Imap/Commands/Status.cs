@@ -1,4 +1,5 @@
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
 
@@ -21,7 +22,7 @@ internal static class Status
             Resync.UseModSeqs(session);
         }
 
-        Folders.Find(session, name, folder =>
+        Folders.Find(session, name, AccessRights.Read, folder =>
         {
             if (items.NeedsCounts)
             {
@@ -38,7 +39,7 @@ internal static class Status
 
     private static void Tell(ImapSession session, StatusItems items, FolderRow folder)
     {
-        if (folder.Counts is { } counts && session.Selection is { } selection && selection.View.Folder == folder.Id)
+        if (folder.Counts is { } counts && session.Selection is { } selection && selection.Is(folder))
         {
             // Add the messages that are \Recent in this session, which the stored count no longer includes.
             var recent = Math.Clamp(selection.Recent.CountIn(selection.View), counts.Recent, counts.Messages);

@@ -29,7 +29,7 @@ internal static class Store
         var selection = session.Selection!;
         if (selection.IsReadOnly)
         {
-            session.No("CANNOT", "The mailbox is open read-only");
+            Folders.RefuseReadOnly(session);
             return;
         }
 

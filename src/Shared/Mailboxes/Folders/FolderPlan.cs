@@ -62,21 +62,25 @@ internal sealed record FolderPlan(
     }
 
     /// <summary>Plans a junk folder if there is none. A new mailbox gets all its special folders.</summary>
-    public static FolderPlan ForJunk(MailboxFolders existing)
+    public static FolderPlan ForJunk(MailboxFolders existing) => ForUse(existing, SpecialUses.Junk);
+
+    /// <summary>Like <see cref="ForJunk"/>, for any special use.</summary>
+    public static FolderPlan ForUse(MailboxFolders existing, string use)
     {
-        if (existing.Folders.Any(static folder => IsFor(folder, SpecialUses.Junk)))
+        if (existing.Folders.Any(folder => IsFor(folder, use)))
         {
             return new([], [], []);
         }
 
         // An ordinary folder may have the usual name.
         var names = existing.Folders.Select(static folder => folder.Name).ToHashSet(StringComparer.Ordinal);
-        var name = Enumerable.Range(1, names.Count + 1).Select(static number => number == 1 ? "Junk" : $"Junk {number}")
+        var name = Enumerable.Range(1, names.Count + 1)
+            .Select(number => number == 1 ? use[1..] : $"{use[1..]} {number}")
             .First(candidate => !names.Contains(candidate));
-        return Create(existing, [new(name, SpecialUses.Junk)], existing.IsNew ? SpecialUses.All : []);
+        return Create(existing, [new(name, use)], existing.IsNew ? SpecialUses.All : []);
     }
 
-    private static bool IsFor(FolderRow folder, string use) =>
+    public static bool IsFor(FolderRow folder, string use) =>
         string.Equals(folder.SpecialUse, use, StringComparison.OrdinalIgnoreCase);
 
     /// <param name="completed">

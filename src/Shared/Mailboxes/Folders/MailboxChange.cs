@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Learning;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
@@ -8,6 +9,9 @@ public abstract record MailboxChange
     private MailboxChange()
     {
     }
+
+    /// <summary>The junk lesson to record for the messages that are flagged, copied or moved.</summary>
+    internal LessonKind Lesson { get; init; }
 
     /// <param name="UnchangedSince">If set, messages with a higher MODSEQ are left unchanged (RFC 7162 §3.1.3).</param>
     public sealed record SetFlags(

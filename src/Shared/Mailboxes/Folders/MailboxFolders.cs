@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Mailboxes.Folders;
 
@@ -20,6 +21,11 @@ public sealed record FolderRow(
 {
     /// <summary>The message counts, or null if they were not requested.</summary>
     public FolderCounts? Counts { get; init; }
+
+    /// <summary>Null if the folder is the caller's own.</summary>
+    internal FolderAccess? Access { get; init; }
+
+    internal AccessRights Rights => Access?.Rights ?? AccessRights.Owner;
 }
 
 /// <param name="Octets">The total size of the messages as they are sent to clients.</param>
@@ -31,6 +37,15 @@ public sealed record FolderCounts(int Messages, int Unseen, int Deleted, int Rec
 public sealed record MailboxFolders(
     ImmutableArray<FolderRow> Folders, ImmutableArray<string> Subscribed, bool IsNew)
 {
+    /// <summary>Others may share folders with the mailbox's user. Only a full listing sets it.</summary>
+    internal bool HasShares { get; init; }
+
+    /// <summary>The mailbox has grants on its folders. Only a full listing sets it.</summary>
+    internal bool HasGrants { get; init; }
+
+    /// <summary>Where the caller sees the folders of others, or null. Only a full listing sets it.</summary>
+    internal SharedNamespace? Namespace { get; init; }
+
     /// <summary>
     /// Returns the folders that must be created for this name: its missing ancestors from the top, then itself.
     /// </summary>

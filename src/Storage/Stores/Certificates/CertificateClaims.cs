@@ -1,4 +1,6 @@
 using System.Text.Json;
+using MailCluster.Actors.Webhooks;
+using MailCluster.Storage.Stores.Webhooks;
 
 namespace MailCluster.Storage.Stores.Certificates;
 
@@ -115,6 +117,16 @@ internal sealed class CertificateClaims(ISqlEngine engine)
             .ConfigureAwait(false) == 0)
         {
             return false;
+        }
+
+        if (step.Progress.Failures > row.Progress.Failures)
+        {
+            await session.QueueAsync(new WebhookEvent(
+                EventKinds.CertificateFailed, default, now, ("certificate", subject),
+                ("problem", step.Progress.Problem), ("failures", (long)step.Progress.Failures))
+            {
+                Domain = new(domain),
+            }).ConfigureAwait(false);
         }
 
         if (step.Obtained is var (facts, stored))

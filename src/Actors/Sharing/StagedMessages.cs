@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Actors.Sharing;
+
+/// <summary>A message that a client has uploaded, and that is in no folder yet.</summary>
+internal interface IStagedMessage : IDisposable
+{
+    BodyId Body { get; }
+
+    ReadOnlyMemory<byte> Head { get; }
+
+    long StoredOctets { get; }
+
+    int Chunks { get; }
+
+    /// <summary>Keeps the head's buffer out of its pool, because a commit may still read it.</summary>
+    void LeaveHead();
+
+    /// <summary>Deletes the staged chunks.</summary>
+    void Discard();
+}
+
+/// <summary>The messages of one append, from their arrival until they are committed or dropped.</summary>
+internal sealed class StagedMessages(IBodyStore store)
+{
+    private readonly List<IStagedMessage> _messages = [];
+
+    public int Count => _messages.Count;
+
+    public void Add(IStagedMessage message) => _messages.Add(message);
+
+    public bool AreIn(MailboxChange.Put put) =>
+        put.Messages is [var first, ..] && first.Body == _messages.FirstOrDefault()?.Body;
+
+    /// <summary>Finishes staging, and returns the operations that commit the bodies.</summary>
+    /// <exception cref="StoreUnavailableException">A message could not be staged.</exception>
+    public async ValueTask<ImmutableArray<StoreOperation.InsertBody>> FinishAsync()
+    {
+        ImmutableArray<StoreOperation.InsertBody> bodies =
+        [
+            .. _messages.Select(static message => new StoreOperation.InsertBody(
+                message.Body, message.Head, message.StoredOctets, message.Chunks)),
+        ];
+        foreach (var body in bodies)
+        {
+            if (!await store.FinishStagingAsync(body.Body, body.Head))
+            {
+                throw new StoreUnavailableException("An appended message could not be staged.");
+            }
+        }
+
+        return bodies;
+    }
+
+    /// <summary>Call it with the outcome of the change that was to commit the messages.</summary>
+    public void Settle(ChangeOutcome outcome)
+    {
+        if (outcome == ChangeOutcome.Unknown)
+        {
+            _messages.ForEach(static message => message.LeaveHead());
+        }
+        else if (outcome == ChangeOutcome.Done)
+        {
+            Release();
+        }
+    }
+
+    public void Drop()
+    {
+        _messages.ForEach(static message => message.Discard());
+        Release();
+    }
+
+    private void Release()
+    {
+        _messages.ForEach(static message => message.Dispose());
+        _messages.Clear();
+    }
+}

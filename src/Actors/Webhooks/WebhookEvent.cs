@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Actors.Webhooks;
+
+/// <summary>The kinds of event that a webhook can subscribe to. The numbers are stored.</summary>
+[Flags]
+internal enum EventKinds
+{
+    None = 0,
+    AccountChanged = 1,
+    QuotaReached = 2,
+    MailHeld = 4,
+    MailBounced = 8,
+    MailDeferred = 16,
+    Complaint = 32,
+    CertificateFailed = 64,
+}
+
+/// <summary>
+/// Something that the webhooks of the host and of one tenant are told. It holds ids and addresses, never content.
+/// </summary>
+/// <param name="Tenant">0 if the event is for the host only, or if another property leads to the tenant.</param>
+/// <param name="Data">The members of "data" in the payload. A value is a string, a long or null.</param>
+internal sealed record WebhookEvent(
+    EventKinds Kind, TenantId Tenant, DateTimeOffset Time, params (string Name, object? Value)[] Data)
+{
+    /// <summary>The name of each kind in payloads and in the API.</summary>
+    public static readonly ImmutableArray<(EventKinds Kind, string Name)> Names =
+    [
+        (EventKinds.AccountChanged, "account.changed"), (EventKinds.QuotaReached, "quota.reached"),
+        (EventKinds.MailHeld, "mail.held"), (EventKinds.MailBounced, "mail.bounced"),
+        (EventKinds.MailDeferred, "mail.deferred"), (EventKinds.Complaint, "mail.complaint"),
+        (EventKinds.CertificateFailed, "certificate.failed"),
+    ];
+
+    private static readonly string[] s_accountObjects =
+        ["user", "domain", "tenant", "shared-mailbox", "quota", "directory"];
+
+    public string Type => Names.First(each => each.Kind == Kind).Name;
+
+    public AccountId User { get; init; }
+
+    public DomainId Domain { get; init; }
+
+    /// <summary>The name of a tenant that the same commit creates.</summary>
+    public string? NewTenant { get; init; }
+
+    /// <summary>Returns null unless the entry records a change of a tenant, a domain or a user.</summary>
+    public static WebhookEvent? Of(AuditEntry entry, DateTimeOffset now) =>
+        entry.Action.Split('.') is [var kind, not ("export" or "sync")] && s_accountObjects.Contains(kind)
+            ? new(EventKinds.AccountChanged, entry.Tenant ?? default, now, ("action", entry.Action),
+                ("target", entry.Target)) { NewTenant = entry.NewTenant }
+            : null;
+
+    /// <summary>Returns one event for each copy that has bounced or is late, for the tenant that sends it.</summary>
+    public static IEnumerable<StoreOperation> Of(
+        EventKinds kind, IEnumerable<ReportedCopy> copies, DateTimeOffset now) =>
+        copies.Where(static copy => !copy.Row.IsArchiveCopy && !copy.Row.Remote!.IsFeedback).Select(copy => OfRow(
+            kind, copy.Row, now, ("recipient", copy.Row.Envelope.Recipient), ("status", copy.Reply.Status),
+            ("reply", UntrustedText.OneLine(copy.Reply.ToString()))));
+
+    /// <summary>Returns one event for each message of which a sending limit holds copies.</summary>
+    public static IEnumerable<StoreOperation> OfHeld(IEnumerable<SpoolRow> rows) =>
+        rows.Where(static row => (row.Remote?.Marks & SpoolMarks.HeldByLimit) > 0).GroupBy(static row => row.Body)
+            .Select(static held =>
+                OfRow(EventKinds.MailHeld, held.First(), held.First().Queued, ("recipients", (long)held.Count())));
+
+    private static StoreOperation.RecordEvent OfRow(
+        EventKinds kind, SpoolRow row, DateTimeOffset now, params (string, object?)[] more) => new(new(
+        kind, row.Remote!.Queue.Tenant, now,
+        [
+            ("message", row.Body.Value.ToString("X", CultureInfo.InvariantCulture)), ("sender", row.Envelope.Sender),
+
+            // The login of another tenant's user, whose mail this tenant only forwards, is not shown.
+            ("user", row.Envelope.Origin?.Tenant == row.Remote.Queue.Tenant ? row.Envelope.AuthenticatedUser : null),
+            .. more,
+        ]));
+}

@@ -1,0 +1,77 @@
+using System.Globalization;
+using MailCluster.Actors.Feedback;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Feedback;
+
+namespace MailCluster.Admin.Feedback;
+
+/// <summary>Shows the reports about a domain and the complaints about users, and ends a hold for complaints.</summary>
+internal sealed class FeedbackOperations(
+    CallerDirectory lookup, ReportOptions options, ReportStore reports, ComplaintStore complaints, TimeProvider time)
+{
+    public const int DefaultDays = 30;
+
+    /// <summary>Reports expire by their arrival, so an old one can be shown too.</summary>
+    private const int DaysMax = 20_000;
+
+    public Task<Outcome<DomainReportsView>> ShowReportsAsync(
+        Caller caller, string name, int? days, CancellationToken cancellationToken) =>
+        lookup.Domain(caller, Permission.ReadTenant, name, cancellationToken)
+            .Validate(() => days is < 1 or > DaysMax ? Refusal.Invalid("\"days\"", $"Use 1 to {DaysMax}.") : null)
+            .RunAsync<DomainReportsView>(async domain =>
+            {
+                var since = new DateTimeOffset(time.GetUtcNow().UtcDateTime.Date).AddDays(-(days ?? DefaultDays));
+                return View(domain, await reports.SumAsync(domain.Id, since, cancellationToken));
+            });
+
+    public async Task<Outcome<Page<ComplaintView>>> ListComplaintsAsync(
+        Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        return scope.IsRefused ? scope.Refusal : !page.TryAfterNumber(out var after) ? PageRequest.InvalidAfter
+            : page.Of(
+                await complaints.ListAsync(scope.Value.Id, after, page.RowsToRead, time.GetUtcNow(), cancellationToken),
+                sum => new ComplaintView(
+                    sum.User, sum.Tenant, sum.LastDay, sum.All, sum.IsHeld && options.HoldAfter is not null),
+                static sum => sum.Account.ToString(CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>Only the host may end a hold, because it protects the host's reputation.</summary>
+    public Task<Refusal?> ReleaseAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        lookup.User(caller, Permission.ChangeHost, address, cancellationToken).RunAsync(async user =>
+        {
+            using var audit = caller.Audit("complaint.release", user);
+            return await complaints.ReleaseAsync(user.Id, time.GetUtcNow(), cancellationToken) ? null
+                : Refusal.Conflict("There is no hold", $"The mail of {user.Address} is not held for complaints.");
+        });
+
+    private static DateOnly DayOf(DmarcSum sum) =>
+        DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(int.Parse(sum.Key, CultureInfo.InvariantCulture));
+
+    private DomainReportsView View(DomainRecord domain, ReportSums sums)
+    {
+        var (isSafe, advice) = RejectAdvice.Of(sums);
+        return new(
+            options.Reads ? $"{ReportOptions.LocalPart}@{DomainName.ToAscii(domain.Name)}" : null, isSafe, advice,
+            sums.Days.Sum(static day => day.Messages), sums.Days.Sum(static day => day.Passed),
+            [.. sums.Days.OrderBy(DayOf).Select(static day => new ReportDayView(DayOf(day), day.Messages, day.Passed))],
+            [
+                .. sums.Sources.Select(static one =>
+                    new ReportSourceView(one.Source, one.Name, one.Messages, one.Passed, one.PassedByDkim)),
+            ],
+            [.. sums.Tls.Select(static row => new TlsResultView(row.Outcome, row.Name, row.Source, row.Total))],
+            [
+                .. sums.Newest.Select(static one => new ArrivedReportView(
+                    one.Kind.ToString().ToLowerInvariant(), one.Received, one.Begins, one.Reporter,
+                    one.Signer is "" ? null : one.Signer, one.Problem is "" ? null : one.Problem)),
+            ]);
+    }
+}

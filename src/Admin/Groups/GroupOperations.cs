@@ -1,0 +1,244 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
+
+namespace MailCluster.Admin.Groups;
+
+/// <summary>Manages the groups of a tenant. A group is a flat list of the tenant's users.</summary>
+internal sealed class GroupOperations(CallerDirectory lookup, IDirectoryStore directory, GroupStore store)
+{
+    /// <summary>The most addresses in one request, because each is looked up.</summary>
+    public const int MembersPerRequestMax = 1000;
+
+    private static readonly Refusal s_fromDirectory = Refusal.Conflict(
+        "The group comes from the directory", "Change it there. Here, you can only set who may write to it.");
+
+    /// <summary>Returns null unless the alias is the address of a group, which only the group may change.</summary>
+    public static Refusal? RefuseAliasChange(AliasRecord alias) => alias.Group is not { } group ? null
+        : Refusal.Conflict(
+            "The address belongs to a group",
+            $"{alias.LocalPart}@{alias.DomainName} is the address of the group {group.Name}. Change the group.");
+
+    /// <summary>Lists the groups by name, without their members.</summary>
+    public Task<Outcome<Page<GroupView>>> ListAsync(
+        Caller caller, string tenant, PageRequest page, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadTenant, tenant, cancellationToken)
+        .Validate(() => page.Fault ?? (page.After?.Contains('\0') == true ? PageRequest.InvalidAfter : null))
+        .RunAsync<Page<GroupView>>(async found => page.Of(
+            await store.ListAsync(found.Id, page.After, page.RowsToRead, cancellationToken), View,
+            static group => group.Name));
+
+    public Task<Outcome<GroupView>> FindAsync(
+        Caller caller, string tenant, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadTenant, tenant, cancellationToken)
+            .RunAsync(found => ShowAsync(found, name, cancellationToken));
+
+    public Task<Outcome<GroupView>> AddAsync(
+        Caller caller, string tenant, NewGroup group, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<GroupView>(async found =>
+        {
+            var edit = await EditOfAsync(found, new(group.Name, group.Address, group.Writers), cancellationToken);
+            var members = edit.Refusal ?? await FindUsersAsync(found, group.Members, cancellationToken);
+            if (members.IsRefused)
+            {
+                return members.Refusal;
+            }
+
+            var wanted = edit.Value! with { Added = members.Value };
+            using var audit = caller.Audit("group.add", found.Id, group.Name)
+                .Set("address", null, wanted.Address?.ToString()).Set("writers", null, wanted.Writers?.Name())
+                .Set("members", null, AddressesOf(wanted.Added));
+            return RefusalOf(await store.AddAsync(found.Id, wanted, cancellationToken), group.Name, wanted)
+                ?? await ShowAsync(found, group.Name, cancellationToken);
+        });
+
+    /// <summary>Changes the name, the address or the writers. The group keeps its rights.</summary>
+    public Task<Refusal?> ChangeAsync(
+        Caller caller, string tenant, string name, GroupChange change, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, tenant, name, async (found, group) =>
+        {
+            var edit = group.IsFromDirectory && (change.Name ?? change.Address) is not null
+                ? s_fromDirectory : await EditOfAsync(found, change, cancellationToken);
+            if (edit.IsRefused)
+            {
+                return edit.Refusal;
+            }
+
+            var (wanted, before) = (edit.Value, string.Join(", ", group.Addresses));
+            using var audit = caller.Audit("group.change", found.Id, group.Name)
+                .Set("name", group.Name, wanted.Name ?? group.Name)
+                .Set("address", before, wanted.Address?.ToString() ?? (wanted.RemovesAddresses ? "" : before))
+                .Set("writers", group.Writers.Name(), (wanted.Writers ?? group.Writers).Name());
+            return RefusalOf(await store.ChangeAsync(group, wanted, cancellationToken), name, wanted);
+        }, cancellationToken);
+
+    /// <summary>Adds and removes members in one commit. Adding a member again changes nothing.</summary>
+    public Task<Refusal?> ChangeMembersAsync(
+        Caller caller, string tenant, string name, GroupMembersChange change, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, tenant, name, async (found, group) =>
+        {
+            var added = group.IsFromDirectory
+                ? s_fromDirectory : await FindUsersAsync(found, change.Add, cancellationToken);
+            var removed = added.Refusal ?? await FindUsersAsync(found, change.Remove, cancellationToken);
+            if (removed.IsRefused)
+            {
+                return removed.Refusal;
+            }
+
+            var members = (await store.ListMembersAsync(group.Id, cancellationToken))
+                .Select(static member => member.Id).ToHashSet();
+            if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } stranger)
+            {
+                return new(
+                    RefusalKind.NotFound, "No such member", $"{stranger.Address} is not a member of {group.Name}.");
+            }
+
+            var edit = new GroupEdit
+            {
+                Added = Array.FindAll(added.Value!, user => !members.Contains(user.Id)), Removed = removed.Value,
+            };
+            using var audit = caller.Audit("group.members", found.Id, group.Name)
+                .Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
+            return RefusalOf(await store.ChangeAsync(group, edit, cancellationToken), name, edit);
+        }, cancellationToken);
+
+    /// <summary>Removes the group with its address and all rights that it has received.</summary>
+    public Task<Refusal?> RemoveAsync(Caller caller, string tenant, string name, CancellationToken cancellationToken) =>
+        ChangeAsync(caller, tenant, name, async (found, group) =>
+        {
+            if (group.IsFromDirectory)
+            {
+                return s_fromDirectory;
+            }
+
+            using var audit = caller.Audit("group.remove", found.Id, group.Name)
+                .Set("address", string.Join(", ", group.Addresses), "").Set("members", group.Members, null);
+            return RefusalOf(await store.RemoveAsync(group, cancellationToken), name, new());
+        }, cancellationToken);
+
+    private static string[]? AddressesOf(IReadOnlyList<AccountRecord> users) =>
+        users.Count == 0 ? null : [.. users.Select(static user => user.Address)];
+
+    private static GroupView View(GroupRecord group) =>
+        new(group.Name, group.Addresses, group.Writers.Name(), group.IsFromDirectory, group.Members);
+
+    private static Refusal? RefusalOf(GroupOutcome outcome, string name, GroupEdit edit) => outcome switch
+    {
+        GroupOutcome.Done => null,
+        GroupOutcome.NameTaken => Refusal.From(DirectoryChange.AlreadyExists, "group", edit.Name!),
+        GroupOutcome.AddressTaken => Refusal.Conflict(
+            "The address is in use", $"{edit.Address} is already a user, an alias or another group."),
+        GroupOutcome.TooManyGroups =>
+            Refusal.Conflict("Too many groups", $"A tenant can have {GroupStore.PerTenantMax} groups."),
+        GroupOutcome.TooManyMembers => Refusal.Conflict(
+            "Too many members",
+            $"A group can have {GroupStore.MembersMax} members, or {GroupStore.RecipientsMax} if it has an address. "
+            + "Removed users count until they are erased."),
+        _ => Refusal.NotFound("group", name),
+    };
+
+    private Task<Refusal?> ChangeAsync(
+        Caller caller, string tenant, string name, Func<TenantState, GroupRecord, Task<Refusal?>> change,
+        CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync(async found =>
+            await FindAsync(found, name, cancellationToken) is { } group
+                ? await change(found, group) : Refusal.NotFound("group", name));
+
+    /// <summary>Also accepts the identifier "$name".</summary>
+    private async Task<GroupRecord?> FindAsync(TenantState tenant, string name, CancellationToken cancellationToken) =>
+        name.TrimStart(Grantee.GroupMark) is var plain && GroupText.IsName(plain)
+            ? await store.FindAsync(tenant.Id, plain, cancellationToken) : null;
+
+    private async Task<Outcome<GroupView>> ShowAsync(
+        TenantState tenant, string name, CancellationToken cancellationToken) =>
+        await FindAsync(tenant, name, cancellationToken) is not { } group ? Refusal.NotFound("group", name)
+        : View(group) with
+        {
+            Members =
+            [
+                .. (await store.ListMembersAsync(group.Id, cancellationToken))
+                .Select(static one => one.Address),
+            ],
+        };
+
+    private async Task<Outcome<GroupEdit>> EditOfAsync(
+        TenantState tenant, GroupChange change, CancellationToken cancellationToken)
+    {
+        if (change.Name is { } name && !GroupText.IsName(name))
+        {
+            return Refusal.Invalid("The name", GroupText.NameRule);
+        }
+
+        var writers = change.Writers is null ? null : GroupText.ParseWriters(change.Writers);
+        if (change.Writers is not null && writers is null)
+        {
+            return Refusal.Invalid("The choice of writers", $"Use {GroupText.WritersForms}.");
+        }
+
+        var edit = new GroupEdit { Name = change.Name, Writers = writers };
+        if (change.Address is null or "" or GroupText.NoAddress)
+        {
+            return edit with { RemovesAddresses = change.Address is not null };
+        }
+
+        if (!MailAddressText.TrySplitNew(change.Address, false, out var localPart, out var domain, out var fault))
+        {
+            return Refusal.Invalid("The address", fault);
+        }
+
+        return Folded.LocalPart(localPart) == AddressName.Postmaster
+            ? Refusal.Invalid("The address", "The postmaster cannot be a group. Forward its mail to the group.")
+            : await directory.FindDomainAsync(domain, cancellationToken) is { } owned && owned.Tenant == tenant.Id
+                ? edit with { Address = new(owned, localPart) }
+                : new Refusal(
+                    RefusalKind.NotFound, "No such domain", $"The tenant {tenant.Name} has no domain {domain}.");
+    }
+
+    private async Task<Outcome<AccountRecord[]>> FindUsersAsync(
+        TenantState tenant, IReadOnlyList<string>? addresses, CancellationToken cancellationToken)
+    {
+        if (addresses?.Count > MembersPerRequestMax)
+        {
+            return Refusal.Invalid("The list of members", $"Name at most {MembersPerRequestMax} users at once.");
+        }
+
+        var users = new List<AccountRecord>();
+        foreach (var address in addresses ?? [])
+        {
+            var found = await FindUserAsync(tenant, address ?? "", cancellationToken);
+            if (found.IsRefused)
+            {
+                return found.Refusal;
+            }
+
+            users.Add(found.Value);
+        }
+
+        return users.DistinctBy(static user => user.Id).ToArray();
+    }
+
+    /// <summary>The refusal is the same whether or not another tenant has the address (invariant I9).</summary>
+    private async Task<Outcome<AccountRecord>> FindUserAsync(
+        TenantState tenant, string address, CancellationToken cancellationToken)
+    {
+        var isOwn = MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
+            && (await directory.FindDomainAsync(domain, cancellationToken))?.Tenant == tenant.Id;
+        if (isOwn && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } user)
+        {
+            return user;
+        }
+
+        var isGroup = isOwn
+            ? await directory.FindAliasAsync(localPart, domain, cancellationToken) is { Group: not null }
+            : await FindAsync(tenant, address, cancellationToken) is not null;
+        return isGroup
+            ? Refusal.Invalid("The member", $"{address} is a group, and a group cannot contain groups. Add its users.")
+            : new Refusal(
+                RefusalKind.NotFound, "No such user",
+                $"The tenant {tenant.Name} has no user {address}. Only its own users can be members.");
+    }
+}

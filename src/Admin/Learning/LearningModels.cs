@@ -1,0 +1,22 @@
+using System.ComponentModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace MailCluster.Admin.Learning;
+
+internal sealed record LearningView(
+    [property: Description("off; learning; or active for one user, one tenant or everybody")] string Classifier,
+    [property: Description("The junk messages that the classifier has learned")] long JunkLessons,
+    [property: Description("The wanted messages that the classifier has learned")] long WantedLessons,
+    [property: Description("The lessons of each kind that the classifier needs")] int MinLessons,
+    [property: Description("The lessons that the classifier has not read yet")] long WaitingLessons,
+    [property: Description("The lessons that rspamd has not got yet, or null without rspamd")] long? WaitingForRspamd,
+    bool KnownCorrespondents);
+
+internal sealed record LearningSetting(
+    [property: Description("The tenant's users teach the filters, and the classifier judges their mail")] bool Enabled);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(LearningView))]
+[JsonSerializable(typeof(LearningSetting))]
+internal sealed partial class LearningJson : JsonSerializerContext;

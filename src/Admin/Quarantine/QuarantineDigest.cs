@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Discovery;
+using MailCluster.Shared.Sending;
+using MailCluster.Storage.Stores;
+using MimeKit;
+
+namespace MailCluster.Admin.Quarantine;
+
+/// <summary>
+/// Sends users a daily list of their new quarantined messages. It is a notice, so it stays in their mailbox. Its link
+/// leads to the console and releases nothing by itself, because mail scanners follow links.
+/// </summary>
+internal sealed class QuarantineDigest(
+    QuarantineDigestStore digests, QuarantineStore store, MailboxOwners owners, SenderReports reports, Spool spool,
+    IBodyStore bodies, PublicEndpoints endpoints, TimeProvider time)
+{
+    private const int BatchMailboxes = 200;
+
+    /// <summary>The digest must fit in the head of a body, even if quoted-printable triples its size.</summary>
+    private const int ListedMax = 50;
+
+    private const int TextOctetsMax = 120;
+
+    /// <summary>The job runs once an hour, so a whole day would move each digest an hour later.</summary>
+    private static readonly TimeSpan s_pause = TimeSpan.FromHours(23.5);
+
+    public Job CreateJob() => new("quarantine-digest", JobScope.Cluster, Job.IdleInterval, SendAsync)
+    {
+        FirstDelay = TimeSpan.FromSeconds(5), Trigger = JobTrigger.Settings, IsThrottled = true,
+    };
+
+    /// <summary>Keeps mail clients from turning the junk's own text into links.</summary>
+    private static string Harmless(string text) => UntrustedText.OneLine(text, TextOctetsMax)
+        .Replace("://", ": //", StringComparison.Ordinal).Replace("www.", "www .", StringComparison.OrdinalIgnoreCase);
+
+    private async Task<JobStep> SendAsync(string position, CancellationToken cancellationToken)
+    {
+        if (!await digests.IsUsedAsync(cancellationToken))
+        {
+            return JobStep.Done;
+        }
+
+        var after = position.Length == 0 ? 0 : long.Parse(position, CultureInfo.InvariantCulture);
+        var mailboxes = await digests.ListMailboxesAsync(after, BatchMailboxes, cancellationToken);
+        foreach (var (mailbox, sent) in
+            await digests.FilterAsync(mailboxes, time.GetUtcNow() - s_pause, cancellationToken))
+        {
+            if (await owners.FindAsync(mailbox) is { Suspended: false } user)
+            {
+                await SendAsync(user, sent, cancellationToken);
+            }
+        }
+
+        return mailboxes.Length < BatchMailboxes ? JobStep.Done
+            : JobStep.More(mailboxes[^1].ToString(CultureInfo.InvariantCulture));
+    }
+
+    private async Task SendAsync(AccountRecord user, DateTimeOffset since, CancellationToken cancellationToken)
+    {
+        var (now, mailbox) = (time.GetUtcNow(), user.Id.Mailbox);
+        var entries = (await store.SearchAsync(
+            new(user.Tenant, [], (long.MaxValue, 0), ListedMax + 1) { Mailbox = mailbox }, now, cancellationToken))
+            .RemoveAll(entry => entry.Row.Queued <= since);
+        if (entries.IsEmpty)
+        {
+            return;
+        }
+
+        var (body, text) = (bodies.NextId(), Encoding.UTF8.GetBytes(Describe(entries)));
+        var content = WrittenMessage.Part("text", "plain", text, isClean: false);
+        content.ContentType.Charset = "utf-8";
+        var message = WrittenMessage.Write(
+            new MailboxAddress(null, $"{AddressName.Postmaster}@{user.DomainName}"), user.Address,
+            "New messages in your quarantine", content, [], body, now,
+            static written => written.Headers[HeaderId.AutoSubmitted] = "auto-generated");
+        var origin = MailOrigin.Generated(OriginKind.Notice, user.Tenant, user.Id);
+        if (await spool.AcceptAsync(reports.MailOf(message, body, new([mailbox]), now, origin)))
+        {
+            await digests.SetSentAsync(mailbox, now, cancellationToken);
+        }
+    }
+
+    private string Describe(ImmutableArray<QuarantineEntry> entries) => string.Join("\r\n",
+    [
+        "These messages were taken for junk and are kept from your mailbox.",
+        endpoints.WebOrigin is { } origin
+            ? $"To release one, log in at {origin}/console/user/quarantine" : "Your administrator can release them.",
+        "",
+        .. entries.Take(ListedMax).Select(static entry =>
+            $"From:    {Harmless(entry.Author.Length > 0 ? entry.Author : entry.Row.Envelope.Sender)}\r\n"
+            + $"Subject: {Harmless(entry.Subject)}\r\n"
+            + $"Expires: {entry.Expires.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}\r\n"),
+        entries.Length > ListedMax ? "There are more messages than this list shows.\r\n" : "",
+    ]);
+}

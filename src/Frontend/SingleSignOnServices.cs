@@ -1,0 +1,26 @@
+using MailCluster.Admin.Scim;
+using MailCluster.Admin.SingleSignOn;
+using MailCluster.Admin.Web;
+using MailCluster.Frontend.Options;
+using MailCluster.Storage.Stores.SingleSignOn;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers logins through providers, and SCIM.</summary>
+internal static class SingleSignOnServices
+{
+    public static void AddSingleSignOn(this IServiceCollection services, MailClusterOptions options)
+    {
+        services.AddSingleton(options.SingleSignOn with
+        {
+            DeniedNetworks = [.. options.SingleSignOn.DeniedNetworks, .. options.Webhooks.DeniedNetworks],
+        });
+        services.AddSingleton<ProviderUse>().AddSingleton<ProviderMetrics>().AddSingleton<ProviderClients>();
+        services.AddSingleton<SubjectLinks>().AddSingleton<TokenLogins>().AddSingleton<ProviderLogins>();
+
+        // A node loads the token library only at its first login with a token.
+        services.AddSingleton<Func<TokenLogins>>(static provider => provider.GetRequiredService<TokenLogins>);
+        services.AddSingleton(
+            WebArea.At("scim", ScimServer.Prefix, static node => ScimServer.Create(node).InvokeAsync));
+    }
+}

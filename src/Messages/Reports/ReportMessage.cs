@@ -1,0 +1,160 @@
+using System.IO.Compression;
+using System.Text;
+using System.Text.RegularExpressions;
+using MailCluster.Actors.Feedback;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Tracing;
+using MimeKit;
+
+namespace MailCluster.Messages.Reports;
+
+/// <summary>A complaint about a message (RFC 5965).</summary>
+/// <param name="Header">The beginning of the reported message, which has our queue id unless it was cut out.</param>
+internal sealed record Complaint(string MessageId, string Header);
+
+/// <summary>
+/// Finds the reports in a message. Attachments are recognized by their first bytes, because their types and names are
+/// often wrong.
+/// </summary>
+internal sealed partial class ReportMessage
+{
+    /// <summary>Larger messages are not read.</summary>
+    public const int OctetsMax = 10 * 1024 * 1024;
+
+    /// <summary>The size of all files of one message after unpacking.</summary>
+    public const int UnpackedOctetsMax = 25 * 1024 * 1024;
+
+    private const int FilesMax = 10;
+    private const int HeaderOctetsMax = 64 * 1024;
+
+    private int _room = UnpackedOctetsMax;
+    private string _tlsDomain = "";
+
+    private ReportMessage()
+    {
+    }
+
+    public List<ReceivedReport> Reports { get; } = [];
+
+    public Complaint? Complaint { get; private set; }
+
+    /// <summary>Why something that looks like a report cannot be used, or null.</summary>
+    public string? Problem { get; private set; }
+
+    /// <summary>The feedback types that are no complaint (RFC 6430, RFC 6591).</summary>
+    [GeneratedRegex(@"(?im)^Feedback-Type:\s*(?:auth-failure|not-spam)", RegexOptions.CultureInvariant)]
+    private static partial Regex OtherFeedback { get; }
+
+    public static async ValueTask<ReportMessage> ReadAsync(IBodyStore bodies, byte[] octets)
+    {
+        var (read, length) = (new ReportMessage(), (uint)octets.Length);
+        try
+        {
+            var tree = await MimeTree.ReadAsync(
+                new(bodies, default(FolderMessage) with { Octets = length, WireOctets = length }, octets))
+                .ConfigureAwait(false);
+            read._tlsDomain = ReceivedReport.Clean(tree.Message.Headers["TLS-Report-Domain"]);
+            var parts = tree.Message.BodyParts.Take(FilesMax);
+            read.AddParts([.. parts.Select(part => (tree.HeaderOf(part), Decode(tree, part, octets)))]);
+        }
+        catch (FormatException)
+        {
+            read.Problem = "The message's MIME structure cannot be read.";
+        }
+
+        return read;
+    }
+
+    private static byte[] Decode(MimeTree tree, MimeEntity part, byte[] octets) =>
+        tree.OffsetsOf(part) is not { } at ? [] : TransferDecoder.DecodeAll(
+            octets[(int)at.HeadersEndOffset..(int)Math.Max(at.EndOffset, at.HeadersEndOffset)],
+            tree.HeaderOf(part).Encoding ?? ContentEncoding.Default);
+
+    private static string BeginningOf(byte[] content) =>
+        Encoding.UTF8.GetString(content, 0, Math.Min(content.Length, HeaderOctetsMax)).TrimStart();
+
+    private void AddParts(List<(PartHeader Header, byte[] Content)> parts)
+    {
+        var feedback = parts.Find(static part => part.Header.Is("message", "feedback-report")).Content;
+        var original = parts.Find(static part =>
+            part.Header.Subtype.StartsWith("rfc822", StringComparison.OrdinalIgnoreCase)
+            || part.Header.Is("message", "global")).Content is { } attached ? BeginningOf(attached) : "";
+
+        // Hotmail sends only the message, with a field of its own.
+        if (feedback is not null || original.Contains("X-HmXmrOriginalRecipient:", StringComparison.OrdinalIgnoreCase))
+        {
+            var id = MessageIdText.FromMessage(Encoding.UTF8.GetBytes(original + "\r\n"));
+            Problem = feedback is not null && OtherFeedback.IsMatch(BeginningOf(feedback))
+                ? "The feedback report is no complaint."
+                : id.Length == 0 ? "The complaint does not quote a Message-ID." : null;
+            Complaint = Problem is null ? new(id, original) : null;
+            return;
+        }
+
+        foreach (var (_, content) in parts)
+        {
+            try
+            {
+                AddFile(content);
+            }
+            catch (Exception e) when (e is InvalidDataException or IOException or NotSupportedException
+                or ArgumentException)
+            {
+                Problem = "An attachment cannot be unpacked.";
+            }
+            catch (FormatException unusable)
+            {
+                Problem = unusable.Message;
+            }
+        }
+    }
+
+    private void AddFile(byte[] content)
+    {
+        using var stream = new MemoryStream(content);
+        if (content is [0x1F, 0x8B, ..])
+        {
+            using var unpacked = new GZipStream(stream, CompressionMode.Decompress);
+            AddText(unpacked, isPacked: true);
+        }
+        else if (content is [(byte)'P', (byte)'K', 3, 4, ..])
+        {
+            using var archive = new ZipArchive(stream);
+            foreach (var entry in archive.Entries.Where(static entry => entry.Name.Length > 0).Take(FilesMax))
+            {
+                using var unpacked = entry.Open();
+                AddText(unpacked, isPacked: true);
+            }
+        }
+        else
+        {
+            AddText(stream, isPacked: false);
+        }
+    }
+
+    private void AddText(Stream file, bool isPacked)
+    {
+        using var reader = new StreamReader(file, Encoding.UTF8, leaveOpen: true);
+        var (all, buffer) = (new StringBuilder(), new char[16 * 1024]);
+        while (reader.Read(buffer) is > 0 and var count)
+        {
+            _room -= count;
+            all.Append(buffer, 0, _room >= 0 ? count : throw new FormatException("The unpacked report is too large."));
+        }
+
+        var text = all.ToString();
+        if (text.AsSpan().TrimStart().StartsWith('{'))
+        {
+            Reports.AddRange(TlsJson.Read(text, _tlsDomain));
+        }
+        else if (DmarcXml.Root.IsMatch(text))
+        {
+            Reports.Add(DmarcXml.Read(text));
+        }
+        else if (isPacked)
+        {
+            throw new FormatException("The attachment is neither a DMARC nor a TLS report.");
+        }
+    }
+}

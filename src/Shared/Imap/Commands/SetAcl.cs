@@ -1,0 +1,61 @@
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Shared.Imap.Commands;
+
+/// <summary>
+/// SETACL. RFC 4314 §3.1: "SETACL" SP mailbox SP identifier SP mod-rights. A leading "+" adds the rights and a leading
+/// "-" removes them; otherwise they replace the present ones.
+/// </summary>
+internal static class SetAcl
+{
+    public static readonly ImapCommandSpec Spec = new("SETACL", ImapStates.LoggedIn, ImapUpdates.All, Execute);
+
+    /// <summary>Longer than any address, and than any name of a group.</summary>
+    private const int IdentifierLengthMax = 1000;
+
+    /// <summary>Parses mailbox SP identifier. An empty identifier is a syntax error (RFC 4314 §3).</summary>
+    public static bool TryTakeEntry(
+        ImapSession session, ref ImapArguments arguments, out string? name, out string identifier)
+    {
+        identifier = "";
+        return arguments.TryTakeFolder(session.IsUtf8, out name) && arguments.TryTakeSpace()
+            && arguments.TryTakeText(out identifier) && identifier.Length is > 0 and <= IdentifierLengthMax
+            && !identifier.Any(char.IsControl);
+    }
+
+    public static void Change(ImapSession session, string? name, string identifier, RightsChange change) =>
+        Folders.Find(session, name, AccessRights.Administer, folder =>
+        {
+            if (identifier[0] == '-' && change.Added != AccessRights.None)
+            {
+                session.No("CANNOT", "Negative rights are not supported");
+                return;
+            }
+
+            session.Ask(
+                new ImapEffect.WriteAcl(folder, identifier, change),
+                _ => session.Ok($"{session.CommandName} completed"));
+        });
+
+    private static void Execute(ImapSession session, ref ImapArguments arguments)
+    {
+        if (!TryTakeEntry(session, ref arguments, out var name, out var identifier) || !arguments.TryTakeSpace()
+            || !arguments.TryTakeText(out var text) || !arguments.IsAtEnd)
+        {
+            session.Bad("SETACL expects a mailbox name, an identifier and rights");
+        }
+        else if (!RightsText.TryParse(text is ['+' or '-', .. var letters] ? letters : text, out var rights))
+        {
+            session.Bad("Unknown right; the rights are lrswipkxteacd");
+        }
+        else
+        {
+            Change(session, name, identifier, text switch
+            {
+                ['+', ..] => new(AccessRights.None, rights),
+                ['-', ..] => new(rights, AccessRights.None),
+                _ => RightsChange.To(rights),
+            });
+        }
+    }
+}

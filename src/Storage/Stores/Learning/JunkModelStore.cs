@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Shared;
+using MailCluster.Shared.Learning;
+
+namespace MailCluster.Storage.Stores.Learning;
+
+/// <param name="Seed">The key of the features' hashes. It never changes.</param>
+/// <param name="Lessons">The <see cref="LessonCounts.Identity"/> of what the model was built from.</param>
+internal sealed record JunkModelState(long Seed, long Version, string Lessons);
+
+/// <summary>Stores the classifier's model, and the tenants that have opted out of it.</summary>
+internal sealed class JunkModelStore : IDisposable
+{
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
+
+    private readonly ISqlEngine _engine;
+
+    public JunkModelStore(ISqlEngine engine, TimeProvider time)
+    {
+        _engine = engine;
+        OptedOut = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        engine.LimitsChanged += OptedOut.Clear;
+    }
+
+    public OwnerCache OptedOut { get; }
+
+    public async ValueTask<JunkModelState> ReadStateAsync(CancellationToken cancellationToken) =>
+        (await _engine.ReadAsync(
+            static session => session.ListAsync(
+                "SELECT seed, version, lessons FROM junk_model",
+                static row => new JunkModelState(row.Number(0), row.Number(1), row.Text(2))),
+            cancellationToken).ConfigureAwait(false))[0];
+
+    public async ValueTask<JunkModel?> ReadAsync(CancellationToken cancellationToken) => JunkModel.Read(
+        await _engine.ReadAsync(
+            static session => session.FindAsync("SELECT weights FROM junk_model", static row => row.Octets(0)),
+            cancellationToken).ConfigureAwait(false));
+
+    public Task SaveAsync(JunkModel? model, string lessons, CancellationToken cancellationToken)
+    {
+        var weights = model?.Write() ?? [];
+        return _engine.WriteAsync(
+            session => session.RunAsync(
+                "UPDATE junk_model SET version = version + 1, lessons = $1, weights = $2", lessons, weights),
+            cancellationToken);
+    }
+
+    /// <summary>Opting out also deletes the lessons of the tenant's users. All nodes are notified.</summary>
+    public Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken) =>
+        _engine.ChangeAsync(
+            async session => !isOut
+                ? await session.RunAsync("DELETE FROM tenant_junk_opt_out WHERE tenant = $1", tenant.Value)
+                    .ConfigureAwait(false)
+                : await session.RunAsync(
+                    "INSERT INTO tenant_junk_opt_out (tenant) SELECT id FROM tenant WHERE id = $1 "
+                    + "ON CONFLICT DO NOTHING", tenant.Value).ConfigureAwait(false)
+                + await session.RunAsync(
+                    "DELETE FROM junk_lesson WHERE id IN (SELECT l.id FROM junk_lesson l WHERE EXISTS "
+                    + "(SELECT 1 FROM account a WHERE a.id = l.mailbox AND a.tenant = $1) FOR UPDATE SKIP LOCKED)",
+                    tenant.Value).ConfigureAwait(false),
+            static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken);
+
+    public void Dispose() => _engine.LimitsChanged -= OptedOut.Clear;
+
+    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
+        static session => session.NumberAsync("SELECT max(tenant) FROM tenant_junk_opt_out"), CancellationToken.None)
+        .ConfigureAwait(false) is not null;
+
+    private ValueTask<ImmutableArray<long>> FilterAsync(long[] tenants) => _engine.ReadAsync(
+        session => session.NumbersAsync("SELECT tenant FROM tenant_junk_opt_out WHERE tenant = ANY ($1)", tenants),
+        CancellationToken.None);
+}

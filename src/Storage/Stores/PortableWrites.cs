@@ -1,0 +1,25 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Webhooks;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>The operations of the commit path for which both engines run the same statements.</summary>
+internal static class PortableWrites
+{
+    public static bool Includes(StoreOperation operation) =>
+        operation is StoreOperation.RecordAudit or StoreOperation.RecordSieveMarks or StoreOperation.RecordLessons
+            or StoreOperation.RecordEvent or StoreOperation.TakeReportCounts or StoreOperation.RecordReportRefusal;
+
+    /// <summary>Returns no statement for an operation of another kind.</summary>
+    public static IEnumerable<(string Sql, object[] Values)> StatementsOf(StoreOperation operation) => operation switch
+    {
+        StoreOperation.RecordAudit audit => AuditSql.StatementsOf(audit.Entry, audit.Now),
+        StoreOperation.RecordEvent record => [WebhookQueue.StatementOf(record.Event)],
+        StoreOperation.RecordLessons lessons => [LessonStore.StatementOf(lessons)],
+        StoreOperation.TakeReportCounts take => [ReportCountStore.StatementOf(take)],
+        StoreOperation.RecordReportRefusal refusal => [ReportCountStore.StatementOf(refusal)],
+        _ => SieveDeliveryStore.StatementsOf(operation),
+    };
+}

@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <param name="Id">A random number, so that no later group gets it.</param>
+/// <param name="Members">The number of members, without removed users.</param>
+internal sealed record GroupRecord(
+    long Id, TenantId Tenant, string Name, GroupWriters Writers, bool IsFromDirectory, int Members)
+{
+    /// <summary>The addresses in alphabetical order. Only a directory gives a group more than one.</summary>
+    public ImmutableArray<string> Addresses { get; init; } = [];
+}
+
+/// <param name="Name">The user's full name, or null.</param>
+internal sealed record GroupMember(AccountId Id, string Address, string? Name);
+
+/// <summary>The changes that one transaction makes to a group. What is null or empty stays as it is.</summary>
+internal sealed record GroupEdit
+{
+    public string? Name { get; init; }
+
+    public GroupWriters? Writers { get; init; }
+
+    /// <summary>Replaces all addresses of the group.</summary>
+    public HostedAddress? Address { get; init; }
+
+    public bool RemovesAddresses { get; init; }
+
+    public IReadOnlyList<AccountRecord> Added { get; init; } = [];
+
+    public IReadOnlyList<AccountRecord> Removed { get; init; } = [];
+}
+
+internal enum GroupOutcome
+{
+    Done,
+
+    /// <summary>The group, its tenant or the domain of its address is gone.</summary>
+    NotFound,
+    NameTaken,
+    AddressTaken,
+    TooManyGroups,
+    TooManyMembers,
+}

@@ -1,0 +1,105 @@
+using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <summary>Adds shared mailboxes, and turns users into shared mailboxes and back.</summary>
+internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
+{
+    /// <summary>The credentials are deleted because nodes of the previous release do not know is_shared.</summary>
+    private const string SetShared =
+        "UPDATE account SET is_shared = $3, is_master = 0, salt = NULL, iterations = NULL, stored_key = NULL, "
+        + "server_key = NULL, foreign_hash = NULL, app_passwords = NULL, must_change_password = 0, "
+        + "has_second_factor = 0, credential_version = credential_version + 1 "
+        + "WHERE id = $1 AND tenant = $2 AND is_shared <> $3";
+
+    /// <returns>Conflict if the tenant has reached its user limit.</returns>
+    public Task<DirectoryChange> AddAsync(
+        DomainRecord domain, string localPart, string? name, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(domain.Name),
+            async session =>
+            {
+                if (await session.FindDomainAsync(domain.Name).ConfigureAwait(false) is not { } found
+                    || found.Tenant != domain.Tenant)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                if (await session.IsNameInUseAsync(found.Id, localPart).ConfigureAwait(false))
+                {
+                    return DirectoryChange.AlreadyExists;
+                }
+
+                if (await session.UsersLeftAsync(found.Tenant).ConfigureAwait(false) < 1)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                await session.InsertAccountsAsync(found, [new(localPart, DisplayName: name)], time.GetUtcNow())
+                    .ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    "UPDATE account SET is_shared = 1 WHERE domain = $1 AND folded = $2", found.Id.Value,
+                    Folded.LocalPart(localPart)).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <summary>Either direction leaves the account without credentials and without members.</summary>
+    /// <returns>NotFound also if the account is of the wanted kind already.</returns>
+    public Task<DirectoryChange> SetSharedAsync(
+        AccountRecord account, bool isShared, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(account.DomainName),
+            async session =>
+            {
+                var id = account.Id.Value;
+                if (await session.RunAsync(SetShared, id, account.Tenant.Value, isShared ? 1L : 0L)
+                    .ConfigureAwait(false) == 0)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", id).ConfigureAwait(false);
+                _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", id).ConfigureAwait(false);
+                _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", id).ConfigureAwait(false);
+                _ = await session.RunAsync("DELETE FROM share WHERE mailbox = $1 AND kind = 1", id)
+                    .ConfigureAwait(false);
+                return DirectoryChange.Done;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> SetCopiesSentAsync(
+        AccountRecord account, bool copiesSent, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(account.DomainName),
+            session => session.ChangeRowAsync(
+                "UPDATE account SET copies_sent = $3 WHERE id = $1 AND tenant = $2", account.Id.Value,
+                account.Tenant.Value, copiesSent ? 1L : 0L),
+            cancellationToken);
+
+    /// <summary>Sets a grantee's rights on several parts in one commit. It stops at the first that fails.</summary>
+    public Task<GrantOutcome> SetRightsAsync(
+        AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier, AccessRights rights,
+        CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                var outcome = await session.FindAccountAsync(owner.Id).ConfigureAwait(false) is { } now
+                    && now.Tenant == owner.Tenant ? GrantOutcome.Done : GrantOutcome.NotFound;
+                for (var index = 0; index < parts.Count && outcome == GrantOutcome.Done; index++)
+                {
+                    outcome = await ShareStore.ChangeAsync(
+                        session, owner, parts[index], identifier, RightsChange.To(rights)).ConfigureAwait(false);
+                }
+
+                return outcome;
+            },
+            _ => new ChangeNotice(owner.DomainName), cancellationToken);
+
+    /// <summary>Returns null if the tenant has no such user or group.</summary>
+    public ValueTask<Grantee?> FindGranteeAsync(
+        TenantId tenant, string identifier, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => ShareStore.FindGranteeAsync(session, tenant, identifier), cancellationToken);
+}

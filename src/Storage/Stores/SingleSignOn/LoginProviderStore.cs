@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Storage.Secrets;
+
+namespace MailCluster.Storage.Stores.SingleSignOn;
+
+/// <summary>Stores the login providers. Their client secrets are encrypted with the data key.</summary>
+internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secrets)
+{
+    private const string Find =
+        "SELECT p.issuer, p.client_id, p.audience, p.mail_client_id, p.mail_scope, p.address_claim, p.subject_claim, "
+        + "p.is_required, t.name, p.client_secret FROM login_provider p LEFT JOIN tenant t ON t.id = p.tenant "
+        + "WHERE p.tenant = $1 AND (p.tenant = 0 OR t.id IS NOT NULL)";
+
+    private const string Insert =
+        "INSERT INTO login_provider (tenant, issuer, client_id, audience, mail_client_id, mail_scope, address_claim, "
+        + "subject_claim, is_required, client_secret) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+
+    private const string Delete = "DELETE FROM login_provider WHERE tenant = $1";
+
+    /// <param name="tenant">Null for the host.</param>
+    public async ValueTask<LoginProvider?> FindAsync(TenantId? tenant, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => ReadAsync(session, tenant), cancellationToken).ConfigureAwait(false)
+            is not [var (provider, secret)] ? null
+        : provider with
+        {
+            ClientSecret = secret is null ? null : secrets.UnprotectText(SecretColumns.ProviderSecret, secret),
+        };
+
+    /// <summary>Returns the tenant of a host that has only one, or null.</summary>
+    public async ValueTask<TenantId?> FindOnlyTenantAsync(CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            static session => session.NumbersAsync("SELECT id FROM tenant LIMIT 2"), cancellationToken)
+            .ConfigureAwait(false) is [var only] ? new TenantId(only) : null;
+
+    /// <summary>A change of the issuer or of the subject claim unlinks everybody.</summary>
+    public Task<DirectoryChange> SetAsync(LoginProvider provider, CancellationToken cancellationToken)
+    {
+        var secret = provider.ClientSecret is { } text ? secrets.ProtectText(SecretColumns.ProviderSecret, text) : null;
+        var tenant = provider.Tenant?.Value ?? 0;
+        return engine.ChangeAsync(
+            async session =>
+            {
+                if (tenant != 0 && await session.FindTenantAsync(new(tenant)).ConfigureAwait(false) is null)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                if (await ReadAsync(session, provider.Tenant).ConfigureAwait(false) is [var (before, _)]
+                    && before.SubjectPrefix != provider.SubjectPrefix)
+                {
+                    await UnlinkAllAsync(session, tenant).ConfigureAwait(false);
+                }
+
+                _ = await session.RunAsync(Delete, tenant).ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    Insert, tenant, provider.Issuer, provider.ClientId, provider.Audience, provider.MailClientId,
+                    provider.MailScope, provider.AddressClaim, provider.SubjectClaim, provider.IsRequired ? 1L : 0L,
+                    secret).ConfigureAwait(false);
+            },
+            cancellationToken);
+    }
+
+    /// <summary>Unlinks everybody too, which ends the sessions that the provider has begun.</summary>
+    public Task<DirectoryChange> RemoveAsync(TenantId? tenant, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            async session =>
+            {
+                await UnlinkAllAsync(session, tenant?.Value ?? 0).ConfigureAwait(false);
+                return await session.ChangeRowAsync(Delete, tenant?.Value ?? 0).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <summary>Removed users have the negated tenant.</summary>
+    private static async ValueTask UnlinkAllAsync(ISqlSession session, long tenant)
+    {
+        foreach (var table in (string[])["account", "administrator"])
+        {
+            _ = await session.RunAsync(
+                $"UPDATE {table} SET provider_subject = NULL "
+                + "WHERE tenant IN ($1, 0 - $1) AND provider_subject IS NOT NULL", tenant).ConfigureAwait(false);
+        }
+    }
+
+    private static ValueTask<ImmutableArray<(LoginProvider Provider, byte[]? Secret)>> ReadAsync(
+        ISqlSession session, TenantId? tenant) => session.ListAsync(
+        Find,
+        row => (
+            new LoginProvider(tenant, row.Text(0), row.Text(1))
+            {
+                Audience = row.TextOrNull(2),
+                MailClientId = row.TextOrNull(3),
+                MailScope = row.TextOrNull(4),
+                AddressClaim = row.TextOrNull(5),
+                SubjectClaim = row.Text(6),
+                IsRequired = row.Number(7) != 0,
+                TenantName = row.TextOrNull(8),
+            },
+            row.IsNull(9) ? null : row.Octets(9)),
+        tenant?.Value ?? 0);
+}

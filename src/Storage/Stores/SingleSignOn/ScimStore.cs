@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using MailCluster.Shared;
+using MailCluster.Shared.Scim;
+
+namespace MailCluster.Storage.Stores.SingleSignOn;
+
+/// <summary>Selects the users or the groups of a tenant.</summary>
+/// <param name="Column">The column that must have the value, or null for all rows. It is never a client's text.</param>
+internal sealed record ScimSelection(TenantId Tenant, string? Column = null, object? Value = null)
+{
+    public string Condition => $"x.tenant = $1 AND {(Column is null ? "x.id > $2" : $"x.{Column} = $2")}";
+
+    public static ScimSelection ById(TenantId tenant, long id) => new(tenant, "id", id);
+
+    public static ScimSelection ByExternalId(TenantId tenant, string id) => new(tenant, "external_id", id);
+
+    public static ScimSelection UserByName(TenantId tenant, string name) =>
+        new(tenant, "folded_name", Folded.Person(name) ?? "");
+
+    public static ScimSelection GroupByName(TenantId tenant, string name) =>
+        new(tenant, "folded", Folded.Person(name) ?? "");
+}
+
+/// <summary>Reads users and groups as SCIM shows them, and stores the attributes that only SCIM uses.</summary>
+internal sealed class ScimStore(ISqlEngine engine)
+{
+    /// <summary>A shared mailbox is no person. A removed user has no domain.</summary>
+    private const string Users = "FROM account x JOIN domain d ON d.id = x.domain WHERE x.is_shared = 0 AND ";
+
+    private const string Groups = "FROM user_group x WHERE ";
+
+    /// <summary>Removed users have the negated tenant.</summary>
+    private const string RemovedMembers =
+        "user_group = $2 AND (SELECT a.tenant FROM account a WHERE a.id = group_member.account) = $1";
+
+    public ValueTask<(long Total, ImmutableArray<ScimUser> Page)> ListUsersAsync(
+        ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) => ListAsync(
+        "x.id, x.local_part || '@' || d.name, CAST(x.suspended AS integer), x.external_id, x.display_name, "
+        + "x.given_name, x.family_name", Users, selection, (skipped, limit),
+        static row => new ScimUser(row.Number(0), row.Text(1), row.Number(2) == 0)
+        {
+            ExternalId = row.TextOrNull(3),
+            DisplayName = row.TextOrNull(4),
+            GivenName = row.TextOrNull(5),
+            FamilyName = row.TextOrNull(6),
+        },
+        cancellationToken);
+
+    /// <summary>The groups come without their members.</summary>
+    public ValueTask<(long Total, ImmutableArray<ScimGroup> Page)> ListGroupsAsync(
+        ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) => ListAsync(
+        "x.id, x.name, x.external_id", Groups, selection, (skipped, limit),
+        static row => new ScimGroup(row.Number(0), row.Text(1), row.TextOrNull(2)), cancellationToken);
+
+    /// <summary>Returns the addresses of those of the users that the tenant has.</summary>
+    public ValueTask<ImmutableArray<string>> ListAddressesAsync(
+        TenantId tenant, long[] users, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            $"SELECT x.local_part || '@' || d.name {Users}x.tenant + 0 = $1 AND x.id = ANY ($2)",
+            static row => row.Text(0), tenant.Value, users),
+        cancellationToken);
+
+    /// <summary>Lists the members of a group that are users.</summary>
+    public ValueTask<ImmutableArray<long>> ListMembersAsync(
+        TenantId tenant, long group, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.NumbersAsync(
+            $"SELECT x.id {Users}x.tenant + 0 = $1 "
+            + "AND x.id IN (SELECT account FROM group_member WHERE user_group = $2)", tenant.Value, group),
+        cancellationToken);
+
+    public ValueTask<ImmutableArray<long>> ListRemovedMembersAsync(
+        TenantId tenant, long group, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.NumbersAsync(
+            $"SELECT account FROM group_member WHERE {RemovedMembers}", -tenant.Value, group),
+        cancellationToken);
+
+    /// <summary>Ends the membership of those of the users who are removed.</summary>
+    public Task DropRemovedMembersAsync(
+        TenantId tenant, long group, long[] users, CancellationToken cancellationToken) =>
+        users is [] ? Task.CompletedTask : engine.WriteAsync(
+            session => session.RunAsync(
+                $"DELETE FROM group_member WHERE {RemovedMembers} AND account = ANY ($3)", -tenant.Value, group, users),
+            cancellationToken);
+
+    public Task SaveAsync(TenantId tenant, ScimUser user, CancellationToken cancellationToken) => engine.WriteAsync(
+        session => session.RunAsync(
+            "UPDATE account SET external_id = $3, given_name = $4, family_name = $5 WHERE id = $1 AND tenant = $2",
+            user.Id, tenant.Value, user.ExternalId, user.GivenName, user.FamilyName),
+        cancellationToken);
+
+    public Task SaveAsync(TenantId tenant, ScimGroup group, CancellationToken cancellationToken) => engine.WriteAsync(
+        session => session.RunAsync(
+            "UPDATE user_group SET external_id = $3 WHERE id = $1 AND tenant = $2", group.Id, tenant.Value,
+            group.ExternalId),
+        cancellationToken);
+
+    private ValueTask<(long Total, ImmutableArray<T> Page)> ListAsync<T>(
+        string columns, string rows, ScimSelection selection, (long Skipped, int Limit) page, Func<ISqlRow, T> read,
+        CancellationToken cancellationToken) => engine.ReadAsync(
+        async session =>
+        {
+            var (from, tenant, value) = (rows + selection.Condition, selection.Tenant.Value, selection.Value ?? 0L);
+            return (
+                await session.NumberAsync($"SELECT count(*) {from}", tenant, value).ConfigureAwait(false) ?? 0,
+                await session.ListAsync(
+                    $"SELECT {columns} {from} ORDER BY x.id LIMIT $3 OFFSET $4", read, tenant, value, (long)page.Limit,
+                    page.Skipped).ConfigureAwait(false));
+        },
+        cancellationToken);
+}

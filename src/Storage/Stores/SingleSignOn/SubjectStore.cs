@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores.SingleSignOn;
+
+/// <summary>A user or an administrator who can be linked to a person at a login provider.</summary>
+/// <param name="Domain">The domain of a user, or null for an administrator.</param>
+internal sealed record LinkedLogin(long Id, string Name, string? Domain)
+{
+    public string Table => Domain is null ? "administrator" : "account";
+
+    public static LinkedLogin Of(AccountRecord user) => new(user.Id.Value, user.Address, user.DomainName);
+
+    public static LinkedLogin Of(AdministratorRow administrator) => new(administrator.Id, administrator.Name, null);
+}
+
+/// <summary>Stores the links between logins and the subjects of their provider.</summary>
+internal sealed class SubjectStore(ISqlEngine engine)
+{
+    /// <summary>Returns the tenant's user and administrator who are linked to the subject.</summary>
+    public ValueTask<ImmutableArray<LinkedLogin>> FindAsync(
+        TenantId? tenant, string subject, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => FindAsync(session, tenant, subject), cancellationToken);
+
+    /// <summary>Returns the only tenant with a user who is linked to one of the subjects, or null.</summary>
+    public async ValueTask<TenantId?> FindTenantAsync(string[] subjects, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(
+            session => session.NumbersAsync(
+                "SELECT DISTINCT tenant FROM account WHERE provider_subject = ANY ($1) "
+                + "AND provider_subject IS NOT NULL AND removed IS NULL LIMIT 2", (object)subjects),
+            cancellationToken).ConfigureAwait(false) is [var only] ? new TenantId(only) : null;
+
+    /// <summary>Lists the names of the host's administrators.</summary>
+    public ValueTask<ImmutableArray<string>> ListHostNamesAsync(CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            static session => session.ListAsync(
+                "SELECT name FROM administrator WHERE tenant = 0", static row => row.Text(0)),
+            cancellationToken);
+
+    /// <returns>Conflict if the login has another subject, or the subject another login of the same kind.</returns>
+    public Task<DirectoryChange> LinkAsync(
+        LoginProvider provider, LinkedLogin login, string subject, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(login.Domain),
+            async session =>
+            {
+                var linked = await FindAsync(session, provider.Tenant, subject).ConfigureAwait(false);
+                if (linked.FirstOrDefault(one => one.Table == login.Table) is { } known)
+                {
+                    return known.Id == login.Id ? DirectoryChange.Done : DirectoryChange.Conflict;
+                }
+
+                // A subject of another provider can come with an import or a restore.
+                return await session.RunAsync(
+                    $"UPDATE {login.Table} SET provider_subject = $3 WHERE id = $1 AND tenant = $2 "
+                    + "AND (provider_subject IS NULL OR substr(provider_subject, 1, length($4)) <> $4) "
+                    + "AND EXISTS (SELECT 1 FROM login_provider p WHERE p.tenant = $2 AND p.issuer = $5)",
+                    login.Id, provider.Tenant?.Value ?? 0, subject, provider.SubjectPrefix, provider.Issuer)
+                    .ConfigureAwait(false) > 0 ? DirectoryChange.Done : DirectoryChange.Conflict;
+            },
+            cancellationToken);
+
+    public Task<DirectoryChange> UnlinkAsync(LinkedLogin login, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            new ChangeNotice(login.Domain),
+            session => session.ChangeRowAsync(
+                $"UPDATE {login.Table} SET provider_subject = NULL WHERE id = $1", login.Id),
+            cancellationToken);
+
+    private static ValueTask<ImmutableArray<LinkedLogin>> FindAsync(
+        ISqlSession session, TenantId? tenant, string subject) => session.ListAsync(
+        "SELECT a.id, a.local_part || '@' || d.name, d.name FROM account a JOIN domain d ON d.id = a.domain "
+        + "WHERE a.provider_subject = $2 AND a.tenant + 0 = $1 "
+        + "UNION ALL SELECT id, name, NULL FROM administrator WHERE tenant = $1 AND provider_subject = $2",
+        static row => new LinkedLogin(row.Number(0), row.Text(1), row.TextOrNull(2)), tenant?.Value ?? 0, subject);
+}

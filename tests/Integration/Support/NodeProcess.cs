@@ -1,0 +1,170 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace MailCluster.Integration.Support;
+
+/// <summary>
+/// The process of a node. Most of a node's CPU time in a test goes to loading and compiling code, so a process that
+/// survives its test runs the node of a later one, through the startup hook in tests/NodeHost.
+/// </summary>
+internal sealed class NodeProcess : IDisposable
+{
+    private const string Stopped = "-- stopped";
+
+    /// <summary>The most nodes per process, because stopped nodes leave memory behind.</summary>
+    private const int NodesMax = 40;
+
+    private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(10);
+    private static readonly List<NodeProcess> Idle = [];
+
+    /// <summary>The wrapper and the environment. Null if the process runs the program just once.</summary>
+    private readonly string? _kind;
+    private readonly List<Workplace> _served = [];
+    private volatile Action<string> _log = _ => { };
+
+    /// <summary>Its result is false if the process has exited instead.</summary>
+    private volatile TaskCompletionSource<bool> _stopped = new();
+
+    private NodeProcess(ProcessStartInfo start, string? kind)
+    {
+        _kind = kind;
+        Process = new Process { StartInfo = start };
+        Process.OutputDataReceived += (_, line) => Receive(line.Data);
+        Process.ErrorDataReceived += (_, line) => Receive(line.Data);
+    }
+
+    public Process Process { get; }
+
+    public bool IsShared => _kind is not null;
+
+    /// <summary>The number of nodes that a shared process has started.</summary>
+    public int Nodes => _served.Count;
+
+    /// <param name="arguments">The arguments that follow "serve".</param>
+    /// <param name="log">Receives each line that the node prints.</param>
+    public static NodeProcess Run(NodeSettings settings, bool mayShare, string[] arguments, Action<string> log)
+    {
+        if (!mayShare)
+        {
+            string[] command = settings.Command ?? [settings.Program, "serve"];
+            return new NodeProcess(StartOf(settings, [.. command, .. arguments]), null) { _log = log }.Start();
+        }
+
+        ProcessStartInfo start = StartOf(settings, [settings.Program]);
+        start.RedirectStandardInput = true;
+        start.Environment["DOTNET_STARTUP_HOOKS"] = Path.Combine(AppContext.BaseDirectory, "MailCluster.NodeHost.dll");
+        string kind = string.Join('\n', [
+            .. settings.Wrapper, .. start.Environment.Select(pair => pair.ToString()).Order(StringComparer.Ordinal)]);
+        NodeProcess process = TakeIdle(kind, settings.Workplace) ?? new NodeProcess(start, kind).Start();
+        process._served.Add(settings.Workplace);
+        (process._log, process._stopped) = (log, new());
+        process.Process.StandardInput.WriteLine(
+            JsonSerializer.Serialize<string[]>([settings.Workplace.Folder, "serve", .. arguments]));
+        return process;
+    }
+
+    public static void EndIdle()
+    {
+        lock (Idle)
+        {
+            Idle.ForEach(process => process.Dispose());
+            Idle.Clear();
+        }
+    }
+
+    /// <summary>Stops the node and keeps the process for another. Returns false if it must be killed instead.</summary>
+    public bool TryKeep()
+    {
+        if (!IsShared || Nodes >= NodesMax || Process.HasExited)
+        {
+            return false;
+        }
+
+        try
+        {
+            Process.StandardInput.WriteLine("stop");
+        }
+        catch (IOException)
+        {
+            return false; // it has just exited
+        }
+
+        if (!_stopped.Task.Wait(LongestStop) || !_stopped.Task.Result)
+        {
+            return false;
+        }
+
+        lock (Idle)
+        {
+            Idle.Add(this);
+        }
+
+        return true;
+    }
+
+    public void Dispose()
+    {
+        Process.Kill(entireProcessTree: true);
+        Process.Dispose();
+    }
+
+    /// <summary>A node that is started again gets another process, so that only its files can carry state.</summary>
+    private static NodeProcess? TakeIdle(string kind, Workplace workplace)
+    {
+        lock (Idle)
+        {
+            NodeProcess? found = Idle.FindLast(
+                idle => idle._kind == kind && !idle._served.Contains(workplace) && !idle.Process.HasExited);
+            return found is not null && Idle.Remove(found) ? found : null;
+        }
+    }
+
+    private static ProcessStartInfo StartOf(NodeSettings settings, string[] command)
+    {
+        string[] words = [.. settings.Wrapper, .. command];
+        ProcessStartInfo start = new(words[0], words.Skip(1))
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = settings.Workplace.Folder,
+        };
+
+        // run-suite.sh turns this off. In the groups that keep the shipped JIT settings, a node profiles itself too.
+        if (!start.Environment.ContainsKey("DOTNET_TC_CallCountThreshold"))
+        {
+            start.Environment.Remove("DOTNET_TieredPGO");
+        }
+
+        foreach ((string name, string value) in settings.Environment)
+        {
+            start.Environment[name] = value;
+        }
+
+        return start;
+    }
+
+    private NodeProcess Start()
+    {
+        Process.Start();
+        Process.BeginOutputReadLine();
+        Process.BeginErrorReadLine();
+        return this;
+    }
+
+    private void Receive(string? line)
+    {
+        switch (line)
+        {
+            case null:
+                _stopped.TrySetResult(false);
+                break;
+            case Stopped:
+                _log = _ => { };
+                _stopped.TrySetResult(true);
+                break;
+            default:
+                _log(line);
+                break;
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+
+/// <summary>
+/// Lets one process of the real program run several nodes, one after the other. The runtime calls this class before
+/// the program's entry point if DOTNET_STARTUP_HOOKS names its assembly, and requires its name to have no namespace.
+/// </summary>
+/// <remarks>
+/// NodeProcess in tests/Integration writes the requests to standard input, one per line. A JSON array of a working
+/// directory and arguments runs the entry point. "stop" ends that run and keeps the process, and is answered with
+/// "-- stopped". If a run ends in any other way, the process exits with its code.
+/// </remarks>
+internal static partial class StartupHook
+{
+    private const int SignalTerminate = 15;
+
+    private static readonly SemaphoreSlim Signalled = new(0);
+    private static volatile bool s_isStopping;
+
+    public static void Initialize()
+    {
+        // Handlers run in the reverse order of their registration, so this one runs after the node's.
+        using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+        {
+            if (s_isStopping)
+            {
+                context.Cancel = true;
+                Signalled.Release();
+            }
+        });
+        using var requests = new StreamReader(Console.OpenStandardInput());
+        while (requests.ReadLine() is { } request)
+        {
+            Thread run = Start(request);
+            if (requests.ReadLine() != "stop")
+            {
+                break;
+            }
+
+            Stop(run);
+            Console.WriteLine("-- stopped");
+        }
+
+        Environment.Exit(0);
+    }
+
+    private static Thread Start(string request)
+    {
+        string[] words = [.. JsonElement.Parse(request).EnumerateArray().Select(word => word.GetString()!)];
+        Environment.CurrentDirectory = words[0];
+        s_isStopping = false;
+        Thread run = new(() =>
+        {
+            int code = (int)Assembly.GetEntryAssembly()!.EntryPoint!.Invoke(null, [words[1..]])!;
+            if (code != 0 || !s_isStopping)
+            {
+                Environment.Exit(code);
+            }
+        });
+        run.Start();
+        return run;
+    }
+
+    /// <summary>The first signal drains the node, and the next one ends its wait for clients and peers.</summary>
+    private static void Stop(Thread run)
+    {
+        s_isStopping = true;
+        do
+        {
+            _ = Kill(Environment.ProcessId, SignalTerminate);
+            Signalled.Wait();
+        }
+        while (!run.Join(TimeSpan.FromMilliseconds(100)));
+    }
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int Kill(int process, int signal);
+}
