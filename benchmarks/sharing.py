@@ -1,0 +1,263 @@
+#!/usr/bin/python3
+"""Shared folders beside Dovecot: LIST with 500 shared folders, and 50 members who idle on one mailbox.
+
+  benchmarks/sharing.py [--runs 3] [--only HOST] [--write docs/performance.md]
+
+It needs root, the built program and the Debian packages of day.py.
+The servers run one after the other on core 0, and the client on core 1.
+"""
+import argparse
+import contextlib
+import importlib
+import os
+import shutil
+import socket
+import statistics
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import day_hosts
+import servers
+from day_hosts import PORT_OFFSET, SERVER_CORE, USERS, address, password
+from day_outside import DOMAIN, HOST, enter_private_network, new_certificate, run, wait_for_port
+
+# These scripts have no type annotations.
+imap: Any = importlib.import_module("imap")
+tables: Any = importlib.import_module("tables")
+
+OWNERS, FOLDERS_EACH, MEMBERS = range(61, 86), 20, range(1, 51)
+READER, WRITER, SHARED = 60, 59, 58
+LISTINGS, MESSAGES = 300, 20
+LISTING_WARM_UP, IDLING_WARM_UP = 15, 45  # seconds; .NET optimizes code only after hundreds of calls
+SUBSCRIPTION_LIFETIME = 60  # seconds for which a node is still notified after its last session has left a mailbox
+MESSAGE_INTERVAL = 0.6  # seconds; Dovecot tells idling clients at most twice a second
+MESSAGE = b"From: a@elsewhere.test\r\nSubject: order\r\n\r\n" + b"Please send it soon.\r\n" * 100
+INBOX = f'"Other Users/{address(SHARED)}/INBOX"'
+LIST, TOLD, FETCHED, ALONE, QUIET = (
+    "LIST with 500 shared folders", "A message arrives, and 50 idling members are told",
+    "The same, and each fetches its envelope", "A message arrives, and no member is connected",
+    "The same time without a message or a member")
+ACL_SETTINGS = """
+mail_plugins = acl
+mail_shared_explicit_inbox = yes
+protocol imap {
+  mail_plugins = acl imap_acl
+}
+namespace inbox {
+  separator = /
+}
+namespace others {
+  type = shared
+  separator = /
+  prefix = "Other Users/%%u/"
+  location = sdbox:%%h/sdbox
+  subscriptions = no
+  list = children
+}
+plugin {
+  acl = vfile
+  acl_shared_dict = file:STACK/mail/shares
+}
+"""
+
+
+class Host(NamedTuple):
+    ports: list[int]
+    pids: list[int]
+    add_members: Callable[[], None]
+    command: Callable[..., str] = run  # runs a mailcluster command
+
+
+class Session:
+    def __init__(self, port: int, user: int) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), 60)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.input = self.socket.makefile("rb")
+        self.input.readline()
+        self.ask(f"LOGIN {address(user)} {password(user)}")
+
+    def send(self, line: str, literal: bytes = b"") -> None:
+        self.socket.sendall(line.encode() + literal + b"\r\n")
+
+    def read_until(self, text: bytes) -> list[bytes]:
+        lines = [self.input.readline()]
+        while text not in lines[-1]:
+            if not lines[-1] or lines[-1].startswith(b"t "):
+                raise SystemExit(f"Expected {text!r}, but got {lines[-3:]}")
+            lines.append(self.input.readline())
+        return lines
+
+    def ask(self, command: str, literal: bytes = b"") -> list[bytes]:
+        self.send(f"t {command}", literal)
+        return self.read_until(b"t OK")
+
+    def idle(self) -> None:
+        self.send("t IDLE")
+        self.read_until(b"+ ")
+
+    def close(self) -> None:
+        self.input.close()
+        self.socket.close()
+
+
+@contextlib.contextmanager
+def mailcluster(program: str, nodes: int) -> Iterator[Host]:
+    with contextlib.ExitStack() as stack:
+        state = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        configuration = ("--config", f"{state}/mailcluster.json")
+        certificate, key = new_certificate(state)
+        run(program, "init", "--host", HOST, "--domain", DOMAIN, "--certificate", certificate, "--key", key,
+            *configuration)
+        settings, pids = {"Imap__LoginType": "PlainTextLogin", "SingleSignOn__AllowedNetworks__0": "127.0.0.1/32"}, []
+        if nodes > 1:
+            os.sched_setaffinity(0, {SERVER_CORE})
+            database = stack.enter_context(servers.postgres())
+            os.sched_setaffinity(0, {SERVER_CORE + 1})
+            settings |= {**database.settings, "Cluster__Endpoint": "127.0.0.1:7000"}
+            pids += database.pids
+            shutil.rmtree(state / "data")  # the SQLite store of "init"
+        pids += [stack.enter_context(day_hosts.node(program, state, number, settings)) for number in range(nodes)]
+
+        def add_members() -> None:
+            run(program, "shared-mailbox", "convert", address(SHARED), "--yes", *configuration)
+            run(program, "group", "add", "team", *map(address, [*MEMBERS, WRITER]), *configuration)
+            run(program, "shared-mailbox", "add-member", address(SHARED), "$team", "--rights", "write", *configuration)
+
+        yield Host([143 + number * PORT_OFFSET for number in range(nodes)], pids, add_members,
+                   lambda *words: run(program, *words, *configuration))
+
+
+@contextlib.contextmanager
+def dovecot() -> Iterator[Host]:
+    scripts = Path(__file__).resolve().parent / "peers"
+    with tempfile.TemporaryDirectory() as state:
+        files = Path(state, "stack")
+        environment = {**os.environ, "IMAP_PORT": "143", "PEERS_DIR": state, "CORE": str(SERVER_CORE),
+                       "USERS": str(USERS), "CGROUP": "mailbench-sharing"}
+
+        def add_members() -> None:
+            with contextlib.closing(Session(143, SHARED)) as owner:
+                for member in [*MEMBERS, WRITER]:
+                    owner.ask(f"SETACL INBOX {address(member)} lrswipkxte")
+
+        try:
+            subprocess.run([scripts / "up.sh"], env=environment, stdout=subprocess.DEVNULL, check=True)
+            with (files / "etc/dovecot.conf").open("a") as file:
+                file.write(ACL_SETTINGS.replace("STACK", str(files)))
+            run("doveadm", "-c", files / "etc/dovecot.conf", "reload")
+            time.sleep(2)  # until the processes with the old settings have left
+            wait_for_port(143)
+            yield Host([143], [int((files / "run/dovecot/master.pid").read_text())], add_members)
+        finally:
+            subprocess.run([scripts / "down.sh"], env=environment, stdout=subprocess.DEVNULL, check=True)
+
+
+def cpu_seconds(host: Host) -> float:
+    """Reads nanoseconds, because the ticks of 50 processes that do little would be rounded down."""
+    total = 0.0
+    for pid in imap.bench.Meter({"pids": host.pids}).pids():
+        with contextlib.suppress(OSError):
+            total += time.clock_gettime(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns
+    return total
+
+
+def warm_up(seconds: float, work: Callable[[], None]) -> None:
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        work()
+
+
+def milliseconds_each(host: Host, count: int, work: Callable[[], None], runs: int) -> float:
+    costs = []
+    for _ in range(runs):
+        before = cpu_seconds(host)
+        for _ in range(count):
+            work()
+        costs.append((cpu_seconds(host) - before) * 1000 / count)
+    return statistics.median(costs)
+
+
+def measure_listing(host: Host, runs: int) -> float:
+    for user in OWNERS:
+        with contextlib.closing(Session(host.ports[0], user)) as owner:
+            for number in range(FOLDERS_EACH):
+                owner.ask(f"CREATE project{number}")
+                owner.ask(f"SETACL project{number} {address(READER)} lrs")
+    with contextlib.closing(Session(host.ports[-1], READER)) as reader:
+        def listing() -> None:
+            found = sum(b"/project" in line for line in reader.ask('LIST "" *'))
+            if found != len(OWNERS) * FOLDERS_EACH:
+                raise SystemExit(f"LIST showed {found} shared folders.")
+
+        warm_up(LISTING_WARM_UP, listing)
+        return milliseconds_each(host, LISTINGS, listing, runs)
+
+
+def measure_idling(host: Host, runs: int) -> dict[str, float]:
+    host.add_members()
+    writer = Session(host.ports[0], WRITER)
+    members = [Session(host.ports[user % len(host.ports)], user) for user in MEMBERS]
+    for member in members:
+        member.ask(f"SELECT {INBOX}")
+        member.idle()
+
+    def arrive(fetches: bool, interval: float = MESSAGE_INTERVAL) -> None:
+        started = time.monotonic()
+        writer.ask(f"APPEND {INBOX} {{{len(MESSAGE)}+}}\r\n", MESSAGE)
+        for member in members:
+            number = member.read_until(b" EXISTS")[-1].split()[1].decode()
+            if fetches:
+                member.send("DONE")
+                member.read_until(b"t OK")
+                member.ask(f"FETCH {number} (UID FLAGS ENVELOPE)")
+                member.idle()
+        time.sleep(max(0, started + interval - time.monotonic()))
+
+    warm_up(IDLING_WARM_UP, lambda: arrive(fetches=True, interval=0))
+    costs = {FETCHED: milliseconds_each(host, MESSAGES, lambda: arrive(fetches=True), runs),
+             TOLD: milliseconds_each(host, MESSAGES, lambda: arrive(fetches=False), runs)}
+    while members:
+        members.pop().close()
+    pauses = round(SUBSCRIPTION_LIFETIME / MESSAGE_INTERVAL / runs) + 1
+    costs[QUIET] = milliseconds_each(host, pauses, lambda: time.sleep(MESSAGE_INTERVAL), runs)
+    costs[ALONE] = milliseconds_each(host, MESSAGES, lambda: arrive(fetches=False), runs)
+    writer.close()
+    return costs
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    hosts: dict[str, Callable[[], contextlib.AbstractContextManager[Host]]] = {
+        "dovecot": dovecot, "one-node": lambda: mailcluster(options.program, 1),
+        "three-nodes": lambda: mailcluster(options.program, 3)}
+    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--only", choices=hosts, action="append")
+    parser.add_argument("--program", default=imap.PROGRAM)
+    parser.add_argument("--write", metavar="DOCUMENT")
+    options = parser.parse_args()
+    enter_private_network()
+    os.sched_setaffinity(0, {SERVER_CORE + 1})
+    costs = {}
+    for name in options.only or hosts:
+        with hosts[name]() as host:
+            costs[name] = {LIST: measure_listing(host, options.runs), **measure_idling(host, options.runs)}
+        print(name, costs[name], flush=True)
+    if len(costs) == len(hosts):
+        report(costs, options.runs, options.write)
+
+
+def report(costs: dict[str, dict[str, float]], runs: int, document: str | None) -> None:
+    lines = ["| CPU ms | Dovecot | One node | Ratio | Three nodes and PostgreSQL | Ratio |", "|---" * 6 + "|"]
+    for work in LIST, TOLD, FETCHED, ALONE, QUIET:
+        peer, *ours = (each[work] for each in costs.values())
+        cells = [f"{cost:.3g} | {'' if work == QUIET else f'{peer / cost:.1f}×'}" for cost in ours]
+        lines.append(f"| {work} | {peer:.3g} | {' | '.join(cells)} |")
+    tables.write(document, "sharing.py", [*lines, "", tables.caption(), f"Each figure is the median of {runs} runs."])
+
+
+if __name__ == "__main__":
+    main()
