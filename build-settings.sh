@@ -2,12 +2,18 @@
 # How ./run.sh, ./mailcluster, ./test.sh and ./package.sh build. They share the output, so they must agree.
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
+# compile COMMAND [ARGUMENT]...: runs dotnet with settings for the compilers' own runtime. They exit too soon to gain
+# from profiling themselves. Early optimization and rare garbage collections save another fifth of their CPU time.
+# The numbers are hexadecimal.
+compile() {
+  DOTNET_TieredPGO=0 DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 DOTNET_EnableWriteXorExecute=0 \
+    DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 dotnet "$@" -c Release -nodereuse:false
+}
+
 # build_without_analyzers PROJECT [OPTION]...
 # Analyzers take half of a build. With these two properties, the next "dotnet build" by hand still runs them.
-# The compilers exit too soon to gain from profiling themselves.
 build_without_analyzers() {
-  DOTNET_TieredPGO=0 dotnet build "$@" -c Release -nodereuse:false \
-    -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true
+  compile build "$@" -p:IsImplicitlyTriggeredBuild=true -p:OptimizeImplicitlyTriggeredBuild=true
 }
 
 # build_program ROOT: builds the program for use in the checkout, and shows each project as it is finished.

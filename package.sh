@@ -30,7 +30,8 @@ rm -f "$out"/mailcluster-* "$out"/mailcluster_* "$out"/MailCluster.*.nupkg
 # A build by "pack" itself would replace the precompiled program in the build folder with the portable one.
 quietly build_without_analyzers src/Frontend -v q
 quietly dotnet pack src/Frontend --no-build -c Release -v q -nodereuse:false -o "$out"
-quietly dotnet publish src/Frontend -c Release -v q -nodereuse:false -r "$runtime" --self-contained \
+quietly compile publish src/Frontend -v q -r "$runtime" --self-contained \
+  -p:PrecompiledLibraries="$PWD/src/Frontend/obj/Release/net10.0/precompiled" \
   -p:BuildProjectReferences=false -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"
 program=$out/mailcluster-$version-$runtime
 install -m 0755 "$work/publish/mailcluster" "$program"
@@ -69,7 +70,8 @@ else
   sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$debian/" \
     -e "s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" deploy/debian/control >"$root/DEBIAN/control"
   # gzip: every dpkg reads it, and it takes a sixth of the time of xz for a tenth more octets.
-  quietly dpkg-deb --build --root-owner-group -Zgzip "$root" "$out/mailcluster_${version}_$debian.deb"
+  # Level 6 is gzip's own default; dpkg's level 9 takes much longer for almost the same size.
+  quietly dpkg-deb --build --root-owner-group -Zgzip -z6 "$root" "$out/mailcluster_${version}_$debian.deb"
   quietly deploy/debian/sendmail/build.sh "$version" "$out"
 fi
 ls -1sh "$out" | tail -n +2

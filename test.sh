@@ -15,7 +15,7 @@
 #   --fuzz-seconds N    fuzz each target for N seconds (default 1, and 3 in the group "fuzz")
 #   --seeds N           run only the cluster simulation, with N seeds (starting at S, or at 1)
 #   --seed S            repeat one run of the simulation; --trace prints every event
-#   --no-build          use what is already built
+#   --no-build          use what is already built; the analyzers do not run then
 #   --write-docs        rewrite the generated documents instead of comparing them
 #
 # As root, missing mail clients and servers are installed, and a skipped test counts as failed.
@@ -29,7 +29,7 @@ projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests S
   Calendars.Tests Frontend.Tests Deployment)
 # Each of these lists runs in one process, so that classes of different groups can run side by side.
 feature_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
-  objects tls)
+  objects tls sharing sso)
 cluster_groups=(cluster failover)
 release_groups=(upgrades packages)
 integration_groups=(operations "${feature_groups[@]}" load "${cluster_groups[@]}" "${release_groups[@]}")
@@ -69,6 +69,7 @@ if [ ${#suites[@]} -eq 0 ]; then
   suites=("${projects[@]}" quick)
   export MAILCLUSTER_TIER=quick MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-40}
 fi
+[ -n "$build" ] || [ "${suites[*]}" != Analyzers ] || refuse "The analyzers run in the build. Leave out --no-build."
 if contains objects "${suites[@]}"; then suites+=(object-store); fi # the part of this group in Actors.Tests
 
 if [ ${#seeds[@]} -gt 0 ]; then
@@ -85,15 +86,20 @@ selected() {
 }
 
 # Only the integration tests start the program often enough to gain from compiling it ahead of time.
+# The analyzers are part of the build, and count as one test.
 build_tests() {
   local target=MailCluster.sln options=()
   [ -n "$(selected quick "${integration_groups[@]}")" ] || options=(-p:PublishReadyToRun=false)
   if [ ${#suites[@]} -eq 1 ]; then
-    if contains "${suites[0]}" Lint Analyzers; then return 0; fi
+    if [ "${suites[0]}" = Lint ]; then return 0; fi
     if contains "${suites[0]}" "${projects[@]}"; then target=tests/${suites[0]}; fi
   fi
   echo "== build"
-  build_without_analyzers "$target" -v q "${options[@]}"
+  if contains Analyzers "${suites[@]}" && [ -z "${FILTER:-}" ]; then
+    compile build "$target" -v q "${options[@]}" && passed=1
+  else
+    build_without_analyzers "$target" -v q "${options[@]}"
+  fi
 }
 
 mkdir -p TestResults
@@ -106,28 +112,41 @@ finish() {
   exit
 }
 
-# Installing mostly waits for the network and the disk, so it runs beside the build.
+# lower_priority NICENESS: lowers the priority of the current subshell and gives it more time. All builds share one
+# compiler server, because a second one would spend a minute on compiling the compiler again.
+lower_priority() {
+  renice -n "$1" -p "$BASHPID" >/dev/null
+  export TIME_LIMIT=4800
+}
+
+# Installing mostly waits for the network and the disk, so it runs beside the builds. The release groups test old
+# versions and packages, which the build of the solution does not make.
 tests/install-tools.sh "${suites[@]}" &
 installing=$!
-[ -z "$build" ] || build_tests || failed=1
+{ lower_priority 5; ! contains upgrades "${suites[@]}" || tests/Integration/build-old.sh; } >TestResults/old.log 2>&1 &
+old_job=$!
+[ -z "$build" ] || build_tests || { wait; failed=1; echo "The build failed."; finish; }
+{ lower_priority 5; ! contains packages "${suites[@]}" || ./package.sh; } >TestResults/packages.log 2>&1 &
+packages_job=$!
 wait "$installing"
-[ "$failed" -eq 0 ] || { echo "The build failed."; finish; }
+
+sync -f . # otherwise the build's output is written to the disk while the first tests wait for it
+tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 
 # A run is one suite, or several groups joined by "+". The background runs depend on no timer, so they get the CPU time
 # that the others leave idle.
-read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests Simulation | tr + ' ')"
-read -ra last_background <<<"$(selected Analyzers seeds | tr + ' ')"
+read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests | tr + ' ') $(selected Simulation seeds)"
 read -ra units <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
-  Deployment object-store kubernetes fuzz | tr + ' ')"
-read -ra beside_units <<<"$(selected Frontend.Tests) $(selected quick operations)"
-read -ra features <<<"$(selected "${feature_groups[@]}")"
-read -ra release <<<"$(selected "${release_groups[@]}")"
-read -ra under_load <<<"$(selected "${cluster_groups[@]}") $(selected load)"
-runs=("${background[@]}" "${units[@]}" "${beside_units[@]}" "${features[@]}" "${release[@]}" "${under_load[@]}"
-  "${last_background[@]}")
+  Deployment kubernetes | tr + ' ')"
+read -ra clusters <<<"$(selected "${release_groups[@]}") $(selected "${cluster_groups[@]}")"
+read -ra features <<<"$(selected Frontend.Tests) $(selected quick operations) $(selected "${feature_groups[@]}") \
+  $(selected object-store fuzz | tr + ' ')"
+read -ra last <<<"$(selected load)"
+runs=("${background[@]}" "${units[@]}" "${clusters[@]}" "${features[@]}" "${last[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
+  : >"TestResults/$name.failures"
 done
 
 run() {
@@ -138,39 +157,23 @@ run() {
   done
 }
 
-# The release groups test programs that the build of the solution does not make.
-build_programs() {
-  if contains upgrades "${suites[@]}"; then tests/Integration/build-old.sh || return; fi
-  if contains packages "${suites[@]}"; then ./package.sh; fi
-}
-
-# lower_priority NICENESS: lowers the priority of the current subshell and gives it more time. It gets a compiler server
-# of its own, because that of the first build has the normal priority.
-lower_priority() {
-  renice -n "$1" -p "$BASHPID" >/dev/null
-  export SharedCompilationId=mailcluster-nice-$1 TIME_LIMIT=4800
-}
-
 # wait_for JOB LOG
 wait_for() {
   wait "$1" || failed=$((failed + 1))
   cat "TestResults/$2.log"
 }
 
-{ lower_priority 10; build_programs; } >TestResults/programs.log 2>&1 &
-programs_job=$!
-{ lower_priority 19; run "${background[@]}" "${last_background[@]}"; } >TestResults/untimed.log 2>&1 &
+# Many tests run one at a time and often wait, so two sequences run side by side. The group "load" needs both cores.
+{ lower_priority 19; run "${background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
-run "${units[@]}" >TestResults/units.log 2>&1 &
-units_job=$!
-run "${beside_units[@]}"
-wait_for "$units_job" units
 run "${features[@]}" &
 features_job=$!
-wait_for "$programs_job" programs
-run "${release[@]}"
+run "${units[@]}"
+wait_for "$old_job" old
+wait_for "$packages_job" packages
+run "${clusters[@]}"
 wait "$features_job" || failed=$((failed + 1))
-run "${under_load[@]}"
+run "${last[@]}"
 wait_for "$untimed_job" untimed
 
 echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
@@ -178,7 +181,14 @@ for name in "${runs[@]}"; do cat "TestResults/$name.seconds"; done | sort -rn | 
 for name in "${runs[@]}"; do
   read -r p f s <"TestResults/$name.counts"
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
-  [ "$f" -eq 0 ] || echo "$name: $f failed"
+  if [ "$f" -gt 0 ]; then
+    echo "== $name: $f failed; up to ten follow"
+    head -n 30 "TestResults/$name.failures"
+  fi
 done
+if [ "$failed" -gt 0 ] && [ -s TestResults/stalls.log ]; then
+  echo "== the longest stalls of this machine, with the time (UTC) at which they ended"
+  awk '{ print $(NF - 1), $0 }' TestResults/stalls.log | sort -rn | head -n 10 | cut -d ' ' -f 2-
+fi
 echo "== finished after $SECONDS s"
 finish

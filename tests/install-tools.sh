@@ -22,7 +22,7 @@ needs() {
     Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
     Calendars.Tests) echo /usr/lib/python3/dist-packages/dateutil:python3-dateutil ;;
-    Frontend.Tests) echo promtool:prometheus "${gssapi[@]}" "${postgres[@]}" ;;
+    Frontend.Tests) echo promtool:prometheus xmllint:libxml2-utils "${gssapi[@]}" "${postgres[@]}" ;;
     Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
     quick | operations)
       echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus
@@ -39,7 +39,9 @@ needs() {
       echo "${basics[@]}" chromium:chromium php:php-cli
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
     console) echo "${basics[@]}" chromium:chromium oathtool:oathtool npm:npm ;;
-    filters) echo "${basics[@]}" rspamd:rspamd clamd:clamav-daemon clamav-milter:clamav-milter ;;
+    filters)
+      echo "${basics[@]}" rspamd:rspamd redis-server:redis-server
+      echo clamd:clamav-daemon clamav-milter:clamav-milter ;;
     tls) echo "${basics[@]}" testssl:testssl.sh ;;
     directories)
       echo "${basics[@]}" slapd:slapd ldapmodify:ldap-utils samba:samba samba-tool:samba-common-bin winbindd:winbind
@@ -51,6 +53,10 @@ needs() {
       echo /usr/share/roundcube/plugins/managesieve/managesieve.php:roundcube-plugins
       echo "${dovecot[@]}" /usr/lib/dovecot/managesieve:dovecot-managesieved
       echo /usr/share/php/Net/Sieve.php:php-net-sieve ;;
+    sharing)
+      echo "${dovecot[@]}" mbsync:isync thunderbird:thunderbird; needs browsers
+      echo /usr/share/roundcube/plugins/acl/acl.php:roundcube-plugins ;;
+    sso) echo glewlwyd:glewlwyd node:nodejs npm:npm msmtp:msmtp thunderbird:thunderbird; needs browsers ;;
     policy) echo "${basics[@]}" smtp-source:postfix ;;
     calendars)
       echo "${basics[@]}" vdirsyncer:vdirsyncer khal:khal /usr/lib/python3/dist-packages/caldav:python3-caldav
@@ -123,14 +129,25 @@ install_axe() {
   fi
 }
 
-needs_axe=false
-[[ " $* " != *" console "* ]] || needs_axe=true
+# So does oidc-provider, at which the group "sso" logs in.
+install_oidc_provider() {
+  local version=9.16.1 folder
+  folder=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/oidc-provider-$version
+  [ ! -d "$folder/node_modules/oidc-provider" ] && command -v npm >/dev/null || return 0
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" "oidc-provider@$version" ||
+    echo "oidc-provider could not be installed. The tests that need it will fail."
+}
+
+install_from_npm() {
+  [[ " $* " != *" console "* ]] || install_axe
+  [[ " $* " != *" sso "* ]] || install_oidc_provider
+}
 
 mapfile -t packages < <(
   for suite in "$@"; do needs "$suite"; done | tr ' ' '\n' | while IFS=: read -r program package; do
     is_installed "$program" || echo "$package"
   done | sort -u)
-! $needs_axe || install_axe
+install_from_npm "$@"
 [ ${#packages[@]} -gt 0 ] || exit 0
 
 if [ "$(id -u)" != 0 ]; then
@@ -163,4 +180,4 @@ if ! { apt-get -qq update && apt-get -qq install -y --no-install-recommends "${p
   tail -n 20 "$log"
   echo "The packages could not be installed. The tests that need them will fail."
 fi
-! $needs_axe || install_axe
+install_from_npm "$@"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
-# Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, and the seconds of each class to TestResults/SUITE.seconds.
-# SUITE can be several groups of tests/Integration, joined by "+".
+# Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, the seconds of each class to TestResults/SUITE.seconds,
+# and the name and message of each failed test to TestResults/SUITE.failures.
+# SUITE can be several groups of tests/Integration, joined by "+", or "Simulation+seeds".
 #
 #   [FILTER=TEXT] [FUZZ_SECONDS=N] [TIME_LIMIT=SECONDS] tests/run-suite.sh SUITE
 set -uo pipefail
@@ -13,6 +14,7 @@ time_limit=${TIME_LIMIT:-2400} # seconds after which a suite that hangs is stopp
 [[ $suite != *+* ]] || time_limit=${TIME_LIMIT:-3600}
 passed=0 failed=0 skipped=0
 : >"$results.seconds"
+: >"$results.failures"
 
 # Test processes spend much of their short lives in the JIT compiler. These settings save a fifth of their CPU time.
 # The numbers are hexadecimal.
@@ -22,9 +24,20 @@ case $suite in
   load | *packages*) unset DOTNET_EnableWriteXorExecute ;; # these test the speed and the settings that are shipped
   Actors.Tests | object-store)
     export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
+  Frontend.Tests) export DOTNET_TC_CallCountThreshold=400 ;; # most of its code runs only a few hundred times
   [A-Z]* | seeds | fuzz) ;;
   *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds
 esac
+
+# Frontend.Tests starts hundreds of nodes, which write 2 GB. They do not test durability, and a virtual disk can stall
+# for longer than their time limits, so their files are kept in memory.
+free_kib=$(df -k --output=avail /dev/shm 2>/dev/null | tr -dc 0-9)
+if [ "$suite" = Frontend.Tests ] && [ "${free_kib:-0}" -gt 4194304 ]; then
+  memory=$(mktemp -d /dev/shm/mailcluster-tests.XXXXXX) || exit
+  trap 'rm -rf "$memory"' EXIT
+  chmod 1777 "$memory" # PostgreSQL runs as a user of its own
+  export TMPDIR=$memory
+fi
 
 # sum FILE ELEMENT ATTRIBUTE: adds up an attribute of all such elements in an XML result file.
 sum() {
@@ -37,6 +50,15 @@ seconds_by_class() {
     function attribute(name) { match($0, " " name "=\"[^\"]*"); return substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3) }
     { seconds[attribute("type")] += attribute("time") }
     END { for (class in seconds) printf "%7.1f %s\n", seconds[class], class }' | sort -rn
+}
+
+# failures FILE: prints the time and name of each failed test in a result file, its message, and where it failed.
+failures() {
+  tr '\n' ' ' <"$1" | sed 's/<test /\n&/g' | grep '^<test [^>]*result="Fail"' | while IFS= read -r test; do
+    sed 's/^[^>]* name="\([^"]*\)".* finish-rtf="[^T]*T\([0-9:]*\).*/\2 \1/; s/ MailCluster\./ /' <<<"$test" | cut -c 1-200
+    sed 's/.*<message>\(<!\[CDATA\[\)\{0,1\}/    /; s/\(]]>\)\{0,1\}<\/message>.*//' <<<"$test" | cut -c 1-400
+    grep -o '[A-Za-z0-9]*\.cs:line [0-9]*' <<<"${test#*<stack-trace>}" | head -n 4 | paste -sd ' ' | sed 's/^/    /'
+  done
 }
 
 # run_xunit PROJECT [ARGUMENT]...
@@ -63,6 +85,7 @@ run_xunit() {
     fi
   fi
   seconds_by_class "$xml" >>"$results.seconds"
+  failures "$xml" >>"$results.failures"
 }
 
 # Akka's TestKit needs xunit 2, whose test projects are not programs.
@@ -74,6 +97,7 @@ run_xunit2() {
     "${arguments[@]}" || code=$?
   passed=$(sum "$trx" Counters passed) failed=$(sum "$trx" Counters failed) skipped=$(sum "$trx" Counters notExecuted)
   [ $code -eq 0 ] || [ "$failed" -gt 0 ] || failed=1
+  sed -n 's/.*<UnitTestResult .*testName="\([^"]*\)".*outcome="Failed".*/\1/p' "$trx" >>"$results.failures"
 }
 
 # Each fuzz target counts as one test.
@@ -97,16 +121,6 @@ run_lint() {
   fi
 }
 
-# The output goes to a directory of its own, because the other suites are using that of the first build.
-run_analyzers() {
-  if dotnet build MailCluster.sln -c Release -v q -nodereuse:false -m:1 --artifacts-path artifacts/analyzers \
-    -p:PublishReadyToRun=false; then
-    passed=1
-  else
-    failed=1
-  fi
-}
-
 # run_groups [ARGUMENT]...
 run_groups() {
   local group arguments=("$@")
@@ -119,12 +133,12 @@ run_groups() {
 }
 
 case $suite in
-  Analyzers) [ -n "$filter" ] || run_analyzers ;;
   Lint) [ -n "$filter" ] || run_lint ;;
   Shared.Fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
   fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
   ActorKit.Tests) run_xunit2 ;;
   Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
+  Simulation+seeds) DOTNET_TieredPGO=1 run_xunit Simulation ;;
   seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*_hold_under_random_faults*' ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
   object-store) run_xunit Actors.Tests -trait Group=objects ;;

@@ -4,6 +4,8 @@
 # Each is kept in the user's cache by its commit, so that other checkouts need not build it again.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# shellcheck source=build-settings.sh
+source ./build-settings.sh
 
 # build VERSION COMMIT
 build() (
@@ -20,7 +22,7 @@ build() (
 
     # Outside of this tree, whose build settings would apply to it.
     git archive "$commit" | tar -x -C "$source"
-    dotnet build "$source/src/Frontend" -c Release -v q -nodereuse:false -o "$cached.$$" \
+    compile build "$source/src/Frontend" -v q -o "$cached.$$" \
       -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
     rm -rf "$cached"
     mv "$cached.$$" "$cached"
