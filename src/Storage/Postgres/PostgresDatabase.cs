@@ -145,6 +145,8 @@ public sealed class PostgresDatabase
             builder.ConnectionStringBuilder.TcpKeepAliveInterval = 1;
         }
 
+        // The schema has only built-in types, so the query for the server's types would be wasted.
+        builder.ConfigureTypeLoading(static types => types.EnableTypeLoading(false));
         return builder.UsePhysicalConnectionInitializer(
             static _ => throw new NotSupportedException("Connections are opened asynchronously."), session.ApplyAsync)
             .Build();
