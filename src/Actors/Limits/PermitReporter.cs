@@ -135,12 +135,27 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     private void Report(Func<ShardId, ShardHome, bool> isDue)
     {
-        var due = Enumerable.Range(0, MailboxId.Shards).Select(static number => new ShardId(0, number))
-            .Select(shard => (Shard: shard, Home: _relay.Owners.Find(shard)))
-            .Where(one => one.Home.Kind is HomeKind.Here or HomeKind.There && isDue(one.Shard, one.Home));
-        foreach (var owner in due.GroupBy(one => one.Home.Kind == HomeKind.Here ? _relay.Owners.Self : one.Home.Peer))
+        // This runs after every move of a shard group, and usually finds nothing.
+        OrderedDictionary<NodePeer, List<ShardEpoch>> due = [];
+        for (var number = 0; number < MailboxId.Shards; number++)
         {
-            Send(owner.Key, [.. owner.Select(static one => new ShardEpoch(one.Shard, one.Home.Epoch))]);
+            var shard = new ShardId(0, number);
+            var home = _relay.Owners.Find(shard);
+            if (home.Kind is HomeKind.Here or HomeKind.There && isDue(shard, home))
+            {
+                var owner = home.Kind == HomeKind.Here ? _relay.Owners.Self : home.Peer;
+                if (!due.TryGetValue(owner, out var shards))
+                {
+                    due.Add(owner, shards = []);
+                }
+
+                shards.Add(new(shard, home.Epoch));
+            }
+        }
+
+        foreach (var (owner, shards) in due)
+        {
+            Send(owner, [.. shards]);
         }
     }
 
