@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using MailCluster.Frontend.Options;
+using MailCluster.Testing;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 
@@ -56,6 +57,11 @@ public sealed class RunningNode : IAsyncLifetime
 
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         var options = ConfigurationLoader.Load(configuration, null, DataDirectory).Options;
+        if (options.Store.Kind == StoreKind.Sqlite)
+        {
+            MigratedStore.Prepare(DataDirectory, Time.GetUtcNow());
+        }
+
         _node = await Composition.OpenAsync(options, Stream.Null, Time);
         await _node.StartAsync(CancellationToken.None);
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using Npgsql;
 
 namespace MailCluster.Testing;
@@ -38,9 +39,8 @@ public sealed class PostgresServer : IDisposable
         Initialise();
         Configure(settings);
         Start();
-        using var connection = new NpgsqlConnection(ConnectionTo("postgres", "postgres"));
-        connection.Open();
-        using var role = new NpgsqlCommand($"CREATE ROLE {User} LOGIN CREATEDB PASSWORD '{Password}'", connection);
+        using var source = SourceOf(ConnectionTo("postgres", "postgres"));
+        using var role = source.CreateCommand($"CREATE ROLE {User} LOGIN CREATEDB PASSWORD '{Verifier()}'");
         _ = role.ExecuteNonQuery();
     }
 
@@ -57,7 +57,7 @@ public sealed class PostgresServer : IDisposable
         Directory.CreateDirectory(_directory);
         _ = ServerProcess.Run("chmod", "700", _directory);
         Watch();
-        File.WriteAllText(PasswordFile, Password);
+        File.WriteAllText(PasswordFile, Verifier());
         if (Environment.IsPrivilegedProcess)
         {
             _ = ServerProcess.Run("chown", "-R", "postgres:", _root);
@@ -117,12 +117,14 @@ public sealed class PostgresServer : IDisposable
     /// <summary>Runs one statement as the superuser, by default in the database postgres.</summary>
     public async Task<object?> ExecuteAsync(string statement, string database = "postgres")
     {
-        var target = new NpgsqlConnectionStringBuilder(ConnectionTo(database, "postgres")) { Pooling = false };
-        await using var connection = new NpgsqlConnection(target.ConnectionString);
-        await connection.OpenAsync();
-        await using var command = new NpgsqlCommand(statement, connection);
+        await using var source = SourceOf(ConnectionTo(database, "postgres"));
+        await using var command = source.CreateCommand(statement);
         return await command.ExecuteScalarAsync();
     }
+
+    /// <summary>Returns a data source that does not query the server's types, which costs more than a login.</summary>
+    public static NpgsqlDataSource SourceOf(string connection) => new NpgsqlDataSourceBuilder(connection)
+        .ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
 
     /// <summary>Appends lines such as "fsync = off" to postgresql.conf. They take effect at the next start.</summary>
     public void Configure(params IEnumerable<string> settings) =>
@@ -267,6 +269,19 @@ public sealed class PostgresServer : IDisposable
                     .. arguments])
             : (Path.Combine(s_programs!, program), arguments);
 
+    /// <summary>
+    /// Returns the SCRAM verifier of <see cref="Password"/> (RFC 5803 §3). It has one iteration instead of 4,096,
+    /// because the tests log in thousands of times.
+    /// </summary>
+    private static string Verifier()
+    {
+        var salt = RandomNumberGenerator.GetBytes(16);
+        var salted = Rfc2898DeriveBytes.Pbkdf2(Password, salt, 1, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
+        var stored = SHA256.HashData(HMACSHA256.HashData(salted, "Client Key"u8));
+        return $"SCRAM-SHA-256$1:{Convert.ToBase64String(salt)}${Convert.ToBase64String(stored)}:"
+            + Convert.ToBase64String(HMACSHA256.HashData(salted, "Server Key"u8));
+    }
+
     private string PasswordFile => Path.Combine(_root, "password");
 
     private string OwnerAt(string database) =>
@@ -332,7 +347,12 @@ public sealed class PostgresServer : IDisposable
     {
         var number = Interlocked.Increment(ref s_databases).ToString(CultureInfo.InvariantCulture);
         var name = $"test_{Environment.ProcessId}_{number}";
-        await ExecuteAsync($"CREATE DATABASE {name} OWNER {User} TEMPLATE {template}");
+
+        // Since version 15, the default copies through the log to avoid fsync. In memory, that is slower.
+        var copiesFiles = _root.StartsWith("/dev/shm/", StringComparison.Ordinal)
+            && int.Parse(File.ReadAllText(Path.Combine(_directory, "PG_VERSION")), CultureInfo.InvariantCulture) >= 15;
+        await ExecuteAsync(
+            $"CREATE DATABASE {name} OWNER {User} TEMPLATE {template}{(copiesFiles ? " STRATEGY FILE_COPY" : "")}");
         return ConnectionTo(name);
     }
 

@@ -18,8 +18,6 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 /// </summary>
 public sealed class PostgresEngine : IStoreEngine
 {
-    public const string Template = "mailcluster_template";
-
     // The test machine may be busy, so a slow server must not be treated as unavailable.
     private static readonly PostgresStoreOptions Patient = new() { Silence = TimeSpan.FromSeconds(30) };
 
@@ -53,10 +51,7 @@ public sealed class PostgresEngine : IStoreEngine
     public string ColumnsQuery =>
         "SELECT table_name || '.' || column_name FROM information_schema.columns WHERE table_schema = current_schema";
 
-    public async Task<string> ConnectionAsync() => _connection ??= await Server.NewDatabaseAsync(
-        Template, async connection =>
-            _ = await PostgresDatabase.OpenAsync(
-                connection, TimeProvider.System, NullLoggerFactory.Instance, CancellationToken.None));
+    public async Task<string> ConnectionAsync() => _connection ??= await MigratedStore.NewDatabaseAsync(Server);
 
     public async Task<IMailStore> OpenAsync(TimeProvider time) => await OpenPostgresAsync(time);
 
@@ -74,7 +69,7 @@ public sealed class PostgresEngine : IStoreEngine
     /// <summary>Registers a node as up, as membership would.</summary>
     public async Task<NodePeer> JoinAsync(string name)
     {
-        await using var source = NpgsqlDataSource.Create(await ConnectionAsync());
+        await using var source = PostgresServer.SourceOf(await ConnectionAsync());
         await using var join = source.CreateCommand(
             "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
             + "VALUES ($1, nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 4) "
@@ -95,7 +90,7 @@ public sealed class PostgresEngine : IStoreEngine
 
     public async Task<string[]> QueryAsync(string sql)
     {
-        await using var source = NpgsqlDataSource.Create(await ConnectionAsync());
+        await using var source = PostgresServer.SourceOf(await ConnectionAsync());
         await using var connection = await source.OpenConnectionAsync();
         return
         [

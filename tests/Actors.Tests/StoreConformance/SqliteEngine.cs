@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using SQLitePCL;
 using Xunit;
@@ -15,6 +16,9 @@ public sealed class SqliteEngine : IStoreEngine
 
     public string DataDirectory => Path.Combine(_root, $"data{_generation}");
 
+    /// <summary>Whether the store creates its directory and runs the migrations itself.</summary>
+    public bool StartsEmpty { get; init; }
+
     public long NativeOctets => raw.sqlite3_memory_used();
 
     public Func<SqliteStoreOptions, SqliteStoreOptions> Configure { get; set; } = options => options;
@@ -24,8 +28,17 @@ public sealed class SqliteEngine : IStoreEngine
 
     public async Task<IMailStore> OpenAsync(TimeProvider time) => await OpenSqliteAsync(time);
 
-    public Task<SqliteMailStore> OpenSqliteAsync(TimeProvider time) => SqliteMailStore.OpenAsync(
-        Configure(new SqliteStoreOptions { DataDirectory = DataDirectory }), time, NullLoggerFactory.Instance, _meters);
+    public Task<SqliteMailStore> OpenSqliteAsync(TimeProvider time)
+    {
+        if (!StartsEmpty)
+        {
+            MigratedStore.Prepare(DataDirectory, time.GetUtcNow());
+        }
+
+        return SqliteMailStore.OpenAsync(
+            Configure(new SqliteStoreOptions { DataDirectory = DataDirectory }), time, NullLoggerFactory.Instance,
+            _meters);
+    }
 
     public void Crash()
     {

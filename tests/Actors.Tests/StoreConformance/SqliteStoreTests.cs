@@ -11,7 +11,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 /// <summary>Tests cases specific to the embedded store: a locked directory, a damaged file and a full disk.</summary>
 public sealed class SqliteStoreTests : IDisposable
 {
-    private readonly SqliteEngine _engine = new();
+    private readonly SqliteEngine _engine = new() { StartsEmpty = true };
 
     private string DatabasePath => Path.Combine(_engine.DataDirectory, "mailcluster.db");
 

@@ -61,11 +61,7 @@ internal sealed class AcmeRig : IAsyncDisposable
         Assert.SkipWhen(isPostgres && PostgresServer.Missing is not null, "needs PostgreSQL");
         var rig = new AcmeRig();
         var meters = rig._metrics.GetRequiredService<IMeterFactory>();
-        rig.Store = isPostgres
-            ? await OpenPostgresAsync(meters)
-            : await SqliteMailStore.OpenAsync(
-                new SqliteStoreOptions { DataDirectory = rig.Folder }, TimeProvider.System, NullLoggerFactory.Instance,
-                meters);
+        rig.Store = isPostgres ? await OpenPostgresAsync(meters) : await rig.OpenSqliteAsync(meters);
         rig.Engine = new((rig.Store as SqliteMailStore)?.Engine ?? ((PostgresMailStore)rig.Store).Engine);
         rig.Dns.Add(Host, Here);
         await rig.RestartAsync(settings);
@@ -192,9 +188,16 @@ internal sealed class AcmeRig : IAsyncDisposable
         _folder.Delete(recursive: true);
     }
 
+    private async Task<IMailStore> OpenSqliteAsync(IMeterFactory meters)
+    {
+        var options = new SqliteStoreOptions { DataDirectory = Path.Combine(Folder, "data") };
+        MigratedStore.Prepare(options.DataDirectory, TimeProvider.System.GetUtcNow());
+        return await SqliteMailStore.OpenAsync(options, TimeProvider.System, NullLoggerFactory.Instance, meters);
+    }
+
     private static async Task<IMailStore> OpenPostgresAsync(IMeterFactory meters)
     {
-        var connection = await PostgresServer.Shared.NewDatabaseAsync();
+        var connection = await MigratedStore.NewDatabaseAsync(PostgresServer.Shared);
         var database = await PostgresDatabase.OpenAsync(
             connection, TimeProvider.System, NullLoggerFactory.Instance, Token);
         _ = await PostgresServer.Shared.ExecuteAsync(

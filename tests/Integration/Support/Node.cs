@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Integration.Support;
@@ -74,6 +75,11 @@ internal sealed partial class Node : IDisposable
     public static Node Start(NodeSettings settings)
     {
         File.Delete(settings.Workplace.File("ready"));
+        if (settings.MayShareProcess && settings.Root["Store"]?["Kind"] is null)
+        {
+            MigratedStore.Prepare(settings.Workplace.DataDirectory, TimeProvider.System.GetUtcNow());
+        }
+
         Node node = new(settings, settings.MayShareProcess);
         try
         {
