@@ -131,8 +131,19 @@ internal sealed class MembershipRun : IDisposable
     public int Count(MemberNode node) => Enumerable.Range(0, Database.ShardCount).Count(
         shard => node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
 
-    public MemberNode? HomeOf(int shard) => Running.FirstOrDefault(
-        node => node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
+    /// <summary>It is called for every shard in every millisecond, so it allocates nothing.</summary>
+    public MemberNode? HomeOf(int shard)
+    {
+        foreach (var node in Nodes)
+        {
+            if (node.IsRunning && node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here)
+            {
+                return node;
+            }
+        }
+
+        return null;
+    }
 
     public void Forget()
     {
@@ -150,11 +161,12 @@ internal sealed class MembershipRun : IDisposable
             return;
         }
 
+        MemberNode[] running = [.. Running];
         for (var i = 0; i < _homelessSince.Length; i++)
         {
             var shard = new ShardId(0, i);
             MemberNode? home = null;
-            foreach (var node in Running)
+            foreach (var node in running)
             {
                 if (node.Members.Owners.Find(shard) is { Kind: HomeKind.Here } here)
                 {
