@@ -13,6 +13,7 @@ basics=(curl:curl python3:python3 openssl:openssl sqlite3:sqlite3 ps:procps runu
   script:bsdutils strace:strace "${postgres[@]}")
 readers=(getmail:getmail6 mutt:mutt mbsync:isync offlineimap:offlineimap3)
 dovecot=(dovecot:dovecot-core /usr/lib/dovecot/pop3:dovecot-pop3d /usr/lib/dovecot/imap:dovecot-imapd)
+chromium='chromium-headless-shell:chromium-headless-shell'
 gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
 
 needs() {
@@ -36,9 +37,9 @@ needs() {
     cluster) echo "${basics[@]}" faketime:faketime ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)
-      echo "${basics[@]}" chromium:chromium php:php-cli
+      echo "${basics[@]}" "$chromium" php:php-cli
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
-    console) echo "${basics[@]}" chromium:chromium oathtool:oathtool npm:npm ;;
+    console) echo "${basics[@]}" "$chromium" oathtool:oathtool npm:npm ;;
     filters)
       echo "${basics[@]}" rspamd:rspamd redis-server:redis-server
       echo clamd:clamav-daemon clamav-milter:clamav-milter ;;

@@ -25,7 +25,7 @@ public sealed partial class LoadReportTests : IDisposable
     [Fact]
     public void A_browser_draws_the_charts_and_the_verdict_in_light_and_dark()
     {
-        Tool.Require("chromium");
+        Tool.Require(Chromium.Program);
         Picture green = Shoot(Write("green", isGreen: true), "light");
         Assert.Equal(1200, green.Width);
         Assert.Equal(0xf6f7f9, green.At(4, 4));
@@ -46,11 +46,11 @@ public sealed partial class LoadReportTests : IDisposable
     [Fact]
     public void The_report_is_self_contained_and_shows_the_measurements()
     {
-        Tool.Require("chromium");
+        Tool.Require(Chromium.Program);
         string file = Write("page", isGreen: false);
         string text = File.ReadAllText(file);
         Assert.DoesNotMatch("(?i)<script|<link|<img|@import|url\\(|src=", text);
-        string dom = Tool.Run("chromium", [.. Switches("light"), "--dump-dom", $"file://{file}"]);
+        string dom = Tool.Run(Chromium.Program, [.. Switches("light"), "--dump-dom", $"file://{file}"]);
         foreach (string chart in new[] { "throughput", "latency", "percentiles", "errors", "cpu", "memory" })
         {
             Assert.Matches($"<svg[^>]* id=\"{chart}\"|<svg id=\"{chart}\"", dom);
@@ -75,14 +75,14 @@ public sealed partial class LoadReportTests : IDisposable
     private Picture Shoot(string page, string scheme)
     {
         string file = _workplace.File(System.IO.Path.ChangeExtension(System.IO.Path.GetFileName(page), "png"));
-        Tool.Run("chromium",
+        Tool.Run(Chromium.Program,
             [.. Switches(scheme), "--window-size=1200,2600", $"--screenshot={file}", $"file://{page}"]);
         return Picture.Read(file);
     }
 
     private string[] Switches(string scheme) =>
     [
-        "--headless", "--hide-scrollbars", .. Chromium.Switches,
+        "--hide-scrollbars", .. Chromium.Switches,
         $"--user-data-dir={_workplace.File("browser")}",
         $"--blink-settings=preferredColorScheme={(scheme == "dark" ? 0 : 1)}",
     ];

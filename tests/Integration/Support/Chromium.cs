@@ -2,9 +2,11 @@ using PuppeteerSharp;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>Runs Debian's Chromium headless. It can reach only 127.0.0.1.</summary>
+/// <summary>Runs Debian's Chromium without its user interface. It can reach only 127.0.0.1.</summary>
 internal static class Chromium
 {
+    public const string Program = "chromium-headless-shell";
+
     public static IReadOnlyList<string> Switches { get; } =
     [
         // The sandbox does not start for root.
@@ -16,12 +18,13 @@ internal static class Chromium
 
     public static Task<IBrowser> StartAsync(Workplace workplace)
     {
-        Tool.Require("chromium");
+        Tool.Require(Program);
         return Puppeteer.LaunchAsync(new LaunchOptions
         {
-            ExecutablePath = "/usr/bin/chromium",
+            ExecutablePath = $"/usr/bin/{Program}",
+            HeadlessMode = HeadlessMode.Shell,
             // Quote the switches, because Puppeteer joins them into one command line.
-            Args = [.. Switches.Select(each => $"\"{each}\"")],
+            Args = [.. Switches.Select(each => $"\"{each}\""), "about:blank"],
             UserDataDir = workplace.File("browser"),
             DefaultViewport = new ViewPortOptions { Width = 1280, Height = 720 },
             Timeout = 90_000,
