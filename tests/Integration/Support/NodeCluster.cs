@@ -16,6 +16,7 @@ internal sealed class NodeCluster : IDisposable
     private readonly Workplace[] _places;
     private readonly NodeSettings[] _settings;
     private readonly Node?[] _nodes;
+    private readonly object _starts = new();
     private int _starting;
 
     private NodeCluster(int nodes, int users, bool hasStandby, bool isLoopback)
@@ -90,28 +91,30 @@ internal sealed class NodeCluster : IDisposable
 
     /// <summary>
     /// Clients call this between messages. It slows them while a node is starting, because at full speed they would
-    /// leave it almost no CPU time on two cores.
+    /// leave it almost no CPU time on two cores. They are at full speed again as soon as it is ready.
     /// </summary>
     public void PaceClient()
     {
-        if (Volatile.Read(ref _starting) > 0)
+        lock (_starts)
         {
-            using ManualResetEventSlim never = new(initialState: false, spinCount: 0);
-            never.Wait(TimeSpan.FromMilliseconds(500));
+            if (_starting > 0)
+            {
+                Monitor.Wait(_starts, Random.Shared.Next(1000, 3000));
+            }
         }
     }
 
     public void StartNode(int node)
     {
         _nodes[node - 1]?.Dispose();
-        Interlocked.Increment(ref _starting);
+        CountStart(1);
         try
         {
             _nodes[node - 1] = Node.Start(Settings(node));
         }
         finally
         {
-            Interlocked.Decrement(ref _starting);
+            CountStart(-1);
         }
     }
 
@@ -200,6 +203,18 @@ internal sealed class NodeCluster : IDisposable
         }
 
         _workplace.Dispose();
+    }
+
+    private void CountStart(int change)
+    {
+        lock (_starts)
+        {
+            _starting += change;
+            if (_starting == 0)
+            {
+                Monitor.PulseAll(_starts);
+            }
+        }
     }
 
     private JsonElement Ask(Node node, string path)
