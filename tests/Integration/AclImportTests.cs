@@ -117,9 +117,7 @@ public sealed class AclImportTests : IDisposable
 
     private static string Import(Node node, int exitCode, string[] arguments)
     {
-        ToolResult result = Tool.Try(
-            Programs.MailCluster, null,
-            ["import", .. arguments, "--config", node.Configuration, "--url", node.Http.ToString()]);
+        ToolResult result = AdminCommand.Try(node, ["import", .. arguments]);
         Assert.True(result.ExitCode == exitCode, result.Output);
         return result.Output;
     }

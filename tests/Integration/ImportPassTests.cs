@@ -95,10 +95,8 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
 
     private static JsonNode Pass(Node node, string[] source)
     {
-        ToolResult result = Tool.Try(
-            Programs.MailCluster, null,
-            ["import", .. source, "--mirror", "--yes", "--json", "--mailbox", User, "--config", node.Configuration,
-                "--url", node.Http.ToString()]);
+        ToolResult result = AdminCommand.Try(
+            node, ["import", .. source, "--mirror", "--yes", "--json", "--mailbox", User]);
         Assert.True(result.ExitCode == 0, result.Output);
         return JsonNode.Parse(result.Output)!;
     }

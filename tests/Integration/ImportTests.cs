@@ -316,7 +316,7 @@ public sealed class ImportTests : IDisposable
 
     private static ToolResult Import(Node node, int expected, params string[] arguments)
     {
-        ToolResult result = Tool.Try(ImportStart(node, arguments), null);
+        ToolResult result = AdminCommand.Try(node, ["import", .. arguments, "--mailbox", Node.User(1)]);
         Assert.True(result.ExitCode == expected, $"exit code {result.ExitCode}\n{result.Output}");
         return result;
     }

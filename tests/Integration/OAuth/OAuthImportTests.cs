@@ -230,11 +230,9 @@ public sealed class OAuthImportTests(ImportNode node) : IClassFixture<ImportNode
     private string Import(IPEndPoint from, int user, int exitCode, params string[] options)
     {
         _tokens.User = Node.User(user);
-        ToolResult result = Tool.Try(Programs.MailCluster, null,
-        [
-            "import", "imap", "--from", from.ToString(), "--insecure", "--mailbox", Node.User(user), .. options,
-            "--config", node.Running.Configuration, "--url", node.Running.Http.ToString(),
-        ]);
+        ToolResult result = AdminCommand.Try(
+            node.Running,
+            ["import", "imap", "--from", from.ToString(), "--insecure", "--mailbox", Node.User(user), .. options]);
         Assert.True(result.ExitCode == exitCode, $"exit code {result.ExitCode}\n{result.Output}");
         return result.Output;
     }

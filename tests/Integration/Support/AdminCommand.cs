@@ -6,13 +6,14 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// Runs a mailcluster command against a node. The commands of the admin features run in this process, because starting
-/// the program takes far more CPU time than they do. <see cref="OperatingTests"/> starts the program for them too.
+/// Runs a mailcluster command against a node. Imports and the commands of the admin features run in this process,
+/// because starting the program takes far more CPU time than they do. <see cref="OperatingTests"/> and the tests that
+/// interrupt an import start the program for them too.
 /// </summary>
 internal static class AdminCommand
 {
     private static readonly HashSet<string> ApiCommands =
-        [.. new AdminCommands(TerminalOf("", TextWriter.Null)).TopLevel.Select(command => command.Name)];
+        [.. new AdminCommands(TerminalOf("", TextWriter.Null)).TopLevel.Select(command => command.Name), "import"];
 
     public static ToolResult Try(Node node, params string[] words) => TryWithInput(node, null, words);
 
