@@ -31,8 +31,7 @@ projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests S
 feature_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
   objects tls sharing sso)
 cluster_groups=(cluster failover)
-release_groups=(upgrades packages)
-integration_groups=(operations "${feature_groups[@]}" load "${cluster_groups[@]}" "${release_groups[@]}")
+integration_groups=(operations "${feature_groups[@]}" load "${cluster_groups[@]}" upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
@@ -70,6 +69,7 @@ if [ ${#suites[@]} -eq 0 ]; then
   export MAILCLUSTER_TIER=quick MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-40}
 fi
 [ -n "$build" ] || [ "${suites[*]}" != Analyzers ] || refuse "The analyzers run in the build. Leave out --no-build."
+if contains fuzz "${suites[@]}"; then suites=("${suites[@]/#Shared.Fuzz/fuzz}"); fi # the same targets, for longer
 if contains objects "${suites[@]}"; then suites+=(object-store); fi # the part of this group in Actors.Tests
 
 if [ ${#seeds[@]} -gt 0 ]; then
@@ -119,7 +119,7 @@ lower_priority() {
   export TIME_LIMIT=4800
 }
 
-# Installing mostly waits for the network and the disk, so it runs beside the builds. The release groups test old
+# Installing mostly waits for the network and the disk, so it runs beside the builds. Two groups test old
 # versions and packages, which the build of the solution does not make.
 tests/install-tools.sh "${suites[@]}" &
 installing=$!
@@ -136,17 +136,19 @@ tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 # A run is one suite, or several groups joined by "+". The background runs depend on no timer, so they get the CPU time
 # that the others leave idle.
 read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests | tr + ' ') $(selected Simulation seeds)"
-read -ra units <<<"$(selected Shared.Fuzz Actors.Tests ActorKit.Tests LoadTest.Tests Remote.Tests Calendars.Tests \
-  Deployment kubernetes | tr + ' ')"
-read -ra clusters <<<"$(selected "${release_groups[@]}") $(selected "${cluster_groups[@]}")"
-read -ra features <<<"$(selected Frontend.Tests) $(selected quick operations) $(selected "${feature_groups[@]}") \
-  $(selected object-store fuzz | tr + ' ')"
+
+# The order keeps the clusters of one run away from those of another, and ends with short runs. "packages" comes early,
+# because it builds a checkout, and the compiler server exits after ten idle minutes.
+read -ra queue <<<"$(selected Frontend.Tests Actors.Tests packages | tr + ' ') $(selected quick operations) \
+  $(selected "${cluster_groups[@]}") $(selected "${feature_groups[@]}") $(selected upgrades object-store kubernetes \
+  fuzz Shared.Fuzz Deployment ActorKit.Tests Remote.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
 read -ra last <<<"$(selected load)"
-runs=("${background[@]}" "${units[@]}" "${clusters[@]}" "${features[@]}" "${last[@]}")
+runs=("${background[@]}" "${queue[@]}" "${last[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
   : >"TestResults/$name.failures"
+  rm -rf "TestResults/$name.taken"
 done
 
 run() {
@@ -163,16 +165,28 @@ wait_for() {
   cat "TestResults/$2.log"
 }
 
-# Many tests run one at a time and often wait, so two sequences run side by side. The group "load" needs both cores.
+# Runs those runs of the queue that the other worker has not taken.
+work() {
+  local name
+  for name in "${queue[@]}"; do
+    mkdir "TestResults/$name.taken" 2>/dev/null || continue
+    case $name in
+      packages) tail --pid="$packages_job" -f /dev/null ;; # unlike "wait", this works in both workers
+      upgrades) tail --pid="$old_job" -f /dev/null ;;
+    esac
+    run "$name"
+  done
+}
+
+# Many tests run one at a time and often wait, so two workers share the queue. The group "load" needs both cores.
 { lower_priority 19; run "${background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
-run "${features[@]}" &
-features_job=$!
-run "${units[@]}"
+work &
+worker_job=$!
+work
+wait "$worker_job" || failed=$((failed + 1))
 wait_for "$old_job" old
 wait_for "$packages_job" packages
-run "${clusters[@]}"
-wait "$features_job" || failed=$((failed + 1))
 run "${last[@]}"
 wait_for "$untimed_job" untimed
 

@@ -25,7 +25,9 @@ case $suite in
   Actors.Tests | object-store)
     export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
   Frontend.Tests) export DOTNET_TC_CallCountThreshold=400 ;; # most of its code runs only a few hundred times
-  [A-Z]* | seeds | fuzz) ;;
+  Simulation* | seeds) # it runs at low priority, where the threads of the server collector spin for each other
+    export DOTNET_TieredPGO=1 DOTNET_gcServer=0 DOTNET_GCgen0size=8000000 ;;
+  [A-Z]* | fuzz) ;;
   *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds
 esac
 
@@ -137,9 +139,9 @@ case $suite in
   Shared.Fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
   fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
   ActorKit.Tests) run_xunit2 ;;
-  Simulation) DOTNET_TieredPGO=1 MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
-  Simulation+seeds) DOTNET_TieredPGO=1 run_xunit Simulation ;;
-  seeds) DOTNET_TieredPGO=1 run_xunit Simulation -method '*_hold_under_random_faults*' ;;
+  Simulation) MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
+  Simulation+seeds) run_xunit Simulation ;;
+  seeds) run_xunit Simulation -method '*_hold_under_random_faults*' ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
   object-store) run_xunit Actors.Tests -trait Group=objects ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;

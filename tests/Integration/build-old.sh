@@ -23,7 +23,8 @@ build() (
     # Outside of this tree, whose build settings would apply to it.
     git archive "$commit" | tar -x -C "$source"
     compile build "$source/src/Frontend" -v q -o "$cached.$$" \
-      -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false
+      -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
+      -p:GenerateDocumentationFile=false -p:DebugType=none
     rm -rf "$cached"
     mv "$cached.$$" "$cached"
   fi
