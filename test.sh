@@ -119,14 +119,23 @@ lower_priority() {
   export TIME_LIMIT=4800
 }
 
-# Installing mostly waits for the network and the disk, so it runs beside the builds. Two groups test old
-# versions and packages, which the build of the solution does not make.
+# prepare GROUP COMMAND: builds the programs that GROUP tests, if this run includes it, and then creates GROUP.built.
+prepare() {
+  local code=0
+  lower_priority 5
+  { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.log" 2>&1 || code=$?
+  touch "TestResults/$1.built"
+  return $code
+}
+
+# Installing mostly waits for the network and the disk, so it runs beside the builds.
+rm -f TestResults/{upgrades,packages}.built
 tests/install-tools.sh "${suites[@]}" &
 installing=$!
-{ lower_priority 5; ! contains upgrades "${suites[@]}" || tests/Integration/build-old.sh; } >TestResults/old.log 2>&1 &
+prepare upgrades tests/Integration/build-old.sh &
 old_job=$!
 [ -z "$build" ] || build_tests || { wait; failed=1; echo "The build failed."; finish; }
-{ lower_priority 5; ! contains packages "${suites[@]}" || ./package.sh; } >TestResults/packages.log 2>&1 &
+prepare packages ./package.sh &
 packages_job=$!
 wait "$installing"
 
@@ -137,8 +146,8 @@ tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 # that the others leave idle.
 read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests | tr + ' ') $(selected Simulation seeds)"
 
-# The order keeps the clusters of one run away from those of another, and ends with short runs. "packages" comes early,
-# because it builds a checkout, and the compiler server exits after ten idle minutes.
+# With this order, two runs are unlikely to test clusters at the same time, and short runs come last. "packages" comes
+# early, because it builds a checkout, and the compiler server exits after ten idle minutes.
 read -ra queue <<<"$(selected Frontend.Tests Actors.Tests packages | tr + ' ') $(selected quick operations) \
   $(selected "${cluster_groups[@]}") $(selected "${feature_groups[@]}") $(selected upgrades object-store kubernetes \
   fuzz Shared.Fuzz Deployment ActorKit.Tests Remote.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
@@ -165,15 +174,12 @@ wait_for() {
   cat "TestResults/$2.log"
 }
 
-# Runs those runs of the queue that the other worker has not taken.
+# Runs each entry of the queue that the other worker has not taken.
 work() {
   local name
   for name in "${queue[@]}"; do
     mkdir "TestResults/$name.taken" 2>/dev/null || continue
-    case $name in
-      packages) tail --pid="$packages_job" -f /dev/null ;; # unlike "wait", this works in both workers
-      upgrades) tail --pid="$old_job" -f /dev/null ;;
-    esac
+    while contains "$name" upgrades packages && [ ! -e "TestResults/$name.built" ]; do sleep 1; done
     run "$name"
   done
 }
@@ -185,7 +191,7 @@ work &
 worker_job=$!
 work
 wait "$worker_job" || failed=$((failed + 1))
-wait_for "$old_job" old
+wait_for "$old_job" upgrades
 wait_for "$packages_job" packages
 run "${last[@]}"
 wait_for "$untimed_job" untimed

@@ -6,7 +6,7 @@ namespace MailCluster.Testing;
 
 /// <summary>
 /// Makes empty stores by copying one that was migrated once. The migrations take longer than most tests. A test of the
-/// first start or of a migration must not use this.
+/// first start, or of migrating an empty store, must not use this.
 /// </summary>
 public static class MigratedStore
 {

@@ -145,7 +145,8 @@ public sealed class PostgresDatabase
             builder.ConnectionStringBuilder.TcpKeepAliveInterval = 1;
         }
 
-        // The schema has only built-in types, so the query for the server's types would be wasted.
+        // Saves a catalog query. Statements may then read and bind only the types that Npgsql knows by itself, which
+        // exclude regclass, "char" and record.
         builder.ConfigureTypeLoading(static types => types.EnableTypeLoading(false));
         return builder.UsePhysicalConnectionInitializer(
             static _ => throw new NotSupportedException("Connections are opened asynchronously."), session.ApplyAsync)

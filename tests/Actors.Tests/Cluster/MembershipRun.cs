@@ -131,7 +131,7 @@ internal sealed class MembershipRun : IDisposable
     public int Count(MemberNode node) => Enumerable.Range(0, Database.ShardCount).Count(
         shard => node.Members.Owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here);
 
-    /// <summary>It is called for every shard in every millisecond, so it allocates nothing.</summary>
+    /// <summary>Returns the node that serves the shard. It runs very often, so it allocates nothing.</summary>
     public MemberNode? HomeOf(int shard)
     {
         foreach (var node in Nodes)

@@ -7,8 +7,8 @@ namespace MailCluster.Integration.Support;
 
 /// <summary>
 /// Runs a mailcluster command against a node. Imports and the commands of the admin features run in this process,
-/// because starting the program takes far more CPU time than they do. <see cref="OperatingTests"/> and the tests that
-/// interrupt an import start the program for them too.
+/// because starting the program takes far more CPU time than they do. <see cref="OperatingTests"/> and
+/// <see cref="ImapImportTests"/> test such commands with the real program.
 /// </summary>
 internal static class AdminCommand
 {
