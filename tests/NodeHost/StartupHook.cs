@@ -8,8 +8,9 @@ using System.Text.Json;
 /// </summary>
 /// <remarks>
 /// NodeProcess in tests/Integration writes the requests to standard input, one per line. A JSON array of a working
-/// directory and arguments runs the entry point. "stop" ends that run and keeps the process, and is answered with
-/// "-- stopped". If a run ends in any other way, the process exits with its code.
+/// directory and arguments runs the entry point. "drain" sends that run one SIGTERM, and "stop" sends more until it
+/// ends. Both keep the process, and are answered with "-- stopped". If a run fails or ends in any other way, the
+/// process exits with its code.
 /// </remarks>
 internal static partial class StartupHook
 {
@@ -33,12 +34,13 @@ internal static partial class StartupHook
         while (requests.ReadLine() is { } request)
         {
             Thread run = Start(request);
-            if (requests.ReadLine() != "stop")
+            string? end = requests.ReadLine();
+            if (end is not ("stop" or "drain"))
             {
                 break;
             }
 
-            Stop(run);
+            Stop(run, end == "drain" ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(100));
             Console.WriteLine("-- stopped");
         }
 
@@ -63,7 +65,7 @@ internal static partial class StartupHook
     }
 
     /// <summary>The first signal drains the node, and the next one ends its wait for clients and peers.</summary>
-    private static void Stop(Thread run)
+    private static void Stop(Thread run, TimeSpan betweenSignals)
     {
         s_isStopping = true;
         do
@@ -71,7 +73,7 @@ internal static partial class StartupHook
             _ = Kill(Environment.ProcessId, SignalTerminate);
             Signalled.Wait();
         }
-        while (!run.Join(TimeSpan.FromMilliseconds(100)));
+        while (!run.Join(betweenSignals));
     }
 
     [LibraryImport("libc", EntryPoint = "kill")]

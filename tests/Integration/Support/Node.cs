@@ -31,6 +31,9 @@ internal sealed partial class Node : IDisposable
     /// <summary>Whether the test has paused the process or told it to end.</summary>
     private volatile bool _isDisturbed;
 
+    /// <summary>Whether the node has ended and its process is free for another node.</summary>
+    private volatile bool _isKept;
+
     private Node(NodeSettings settings, bool mayShare)
     {
         _settings = settings;
@@ -163,19 +166,22 @@ internal sealed partial class Node : IDisposable
     }
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
-    public int WaitForExit()
-    {
-        Assert.True(_process.WaitForExit(LongestStop), $"It did not end:\n{Log}");
-        _process.WaitForExit();
-        return _process.ExitCode;
-    }
+    public int WaitForExit() => ExitCodeWithin(LongestStop);
 
-    public bool HasExited => _isDisposed || _process.HasExited;
+    public bool HasExited => _isDisposed || _isKept || _process.HasExited;
 
+    /// <summary>Drains the node with SIGTERM and returns its exit code. After 0, a shared process is kept.</summary>
     public int Stop()
     {
-        Terminate();
-        return WaitForExit();
+        if (_isDisturbed || !_host.CanBeKept)
+        {
+            Terminate();
+            return WaitForExit();
+        }
+
+        _isDisturbed = true;
+        _isKept = _host.TryKeep("drain", LongestStop);
+        return _isKept ? 0 : ExitCodeWithin(TimeSpan.FromSeconds(5));
     }
 
     /// <summary>Returns a value from /proc/PID/status, such as VmRSS or VmHWM, in KiB.</summary>
@@ -203,7 +209,8 @@ internal sealed partial class Node : IDisposable
         KeepLog();
         // Client threads may still ask whether the node has exited.
         _isDisposed = true;
-        if (ProcessId != 0 && !_isDisturbed && _host.TryKeep())
+        if (_isKept
+            || (ProcessId != 0 && !_isDisturbed && _host.CanBeKept && _host.TryKeep("stop", TimeSpan.FromSeconds(10))))
         {
             return;
         }
@@ -214,6 +221,13 @@ internal sealed partial class Node : IDisposable
         }
 
         _host.Dispose();
+    }
+
+    private int ExitCodeWithin(TimeSpan longest)
+    {
+        Assert.True(_process.WaitForExit(longest), $"It did not end:\n{Log}");
+        _process.WaitForExit();
+        return _process.ExitCode;
     }
 
     /// <summary>
@@ -247,7 +261,7 @@ internal sealed partial class Node : IDisposable
 
     private void Signal(int signal)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
+        ObjectDisposedException.ThrowIf(_isDisposed || _isKept, this);
         if (signal != SignalHangUp)
         {
             _isDisturbed = signal != SignalContinue;

@@ -14,7 +14,6 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>The most nodes per process, because stopped nodes leave memory behind.</summary>
     private const int NodesMax = 40;
 
-    private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(10);
     private static readonly List<NodeProcess> Idle = [];
 
     /// <summary>The wrapper and the environment. Null if the process runs the program just once.</summary>
@@ -36,6 +35,8 @@ internal sealed class NodeProcess : IDisposable
     public Process Process { get; }
 
     public bool IsShared => _kind is not null;
+
+    public bool CanBeKept => IsShared && Nodes < NodesMax && !Process.HasExited;
 
     /// <summary>The number of nodes that a shared process has started.</summary>
     public int Nodes => _served.Count;
@@ -72,24 +73,20 @@ internal sealed class NodeProcess : IDisposable
         }
     }
 
-    /// <summary>Stops the node and keeps the process for another. Returns false if it must be killed instead.</summary>
-    public bool TryKeep()
+    /// <summary>Ends the node and keeps the process for another. Returns false if it has exited or hangs.</summary>
+    /// <param name="request">"drain" for the usual shutdown, or "stop" for one that waits for nobody.</param>
+    public bool TryKeep(string request, TimeSpan longest)
     {
-        if (!IsShared || Nodes >= NodesMax || Process.HasExited)
-        {
-            return false;
-        }
-
         try
         {
-            Process.StandardInput.WriteLine("stop");
+            Process.StandardInput.WriteLine(request);
         }
         catch (IOException)
         {
             return false; // it has just exited
         }
 
-        if (!_stopped.Task.Wait(LongestStop) || !_stopped.Task.Result)
+        if (!_stopped.Task.Wait(longest) || !_stopped.Task.Result)
         {
             return false;
         }
