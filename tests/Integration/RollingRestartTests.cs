@@ -21,7 +21,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
             ? given : Random.Shared.Next(1_000_000);
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users, settings => settings.HasOwnProcess = true);
-        ClusterLoad load = new(cluster, seed);
+        ClusterLoad load = new(cluster, seed, slowsDown: false);
         for (int node = 1; node <= Nodes; node++)
         {
             load.Run(200);

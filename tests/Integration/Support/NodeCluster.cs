@@ -42,6 +42,9 @@ internal sealed class NodeCluster : IDisposable
         _nodes = new Node?[nodes];
     }
 
+    /// <summary>Raised when the last of the starting nodes is ready, or has failed.</summary>
+    public event Action? Started;
+
     public PostgresServer Database { get; }
 
     /// <summary>The standby database, or null if the cluster was started without one.</summary>
@@ -212,6 +215,7 @@ internal sealed class NodeCluster : IDisposable
             _starting += change;
             if (_starting == 0)
             {
+                Started?.Invoke();
                 Monitor.PulseAll(_starts);
             }
         }
