@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using MailCluster.Integration.Support;
 using Xunit;
 
 namespace MailCluster.Integration.WebConsole;
@@ -25,7 +26,10 @@ internal sealed partial class ConsoleClient : IDisposable
     public ConsoleClient(string url)
     {
         Url = url;
-        _http = new(new SocketsHttpHandler { CookieContainer = Cookies, AllowAutoRedirect = false, UseProxy = false });
+        _http = new(new SocketsHttpHandler { CookieContainer = Cookies, AllowAutoRedirect = false, UseProxy = false })
+        {
+            Timeout = Tool.Longest, // an import hashes thousands of passwords, beside other tests
+        };
     }
 
     /// <summary>The console's address. Cookies ignore the port, so it can be changed to another node's.</summary>
