@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=build-settings.sh
 source ./build-settings.sh
 
-# build VERSION COMMIT
+# build VERSION COMMIT [OPTION]...
 build() (
   target=$PWD/artifacts/$1 commit=$2
   [ ! -x "$target/mailcluster" ] || exit 0
@@ -24,7 +24,7 @@ build() (
     git archive "$commit" | tar -x -C "$source"
     compile build "$source/src/Frontend" -v q -o "$cached.$$" \
       -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
-      -p:GenerateDocumentationFile=false -p:DebugType=none
+      -p:GenerateDocumentationFile=false -p:DebugType=none "${@:3}"
     rm -rf "$cached"
     mv "$cached.$$" "$cached"
   fi
@@ -36,5 +36,5 @@ build() (
 )
 
 build 0.3.0 c44cc539b36296b90fb826cee7cd628ba54e9d8f
-build 0.4.0 55e07b583c14517c86cf9715cf0bd65bf1b11358
+build 0.4.0 55e07b583c14517c86cf9715cf0bd65bf1b11358 -p:PublishReadyToRun=false # it is started too rarely to gain
 build 0.6.0 b70cc9e3fb372b620221410cb5b771f60ab0beea
