@@ -14,18 +14,15 @@ internal static class Until
     {
         long start = Stopwatch.GetTimestamp();
         using ManualResetEventSlim never = new(initialState: false);
-        for (long asked = start; !condition(); asked = Stopwatch.GetTimestamp())
+        while (!condition())
         {
             if (Stopwatch.GetElapsedTime(start) >= (longest ?? Longest))
             {
                 Assert.Fail($"Waited in vain: {what}{(state is null ? "" : $"\n{state()}")}");
             }
 
-            // Polling takes CPU time from the processes that are waited for, so a long wait polls less often, and
-            // so does one whose condition is slow.
-            double pause = Math.Max(
-                Math.Clamp(Stopwatch.GetElapsedTime(start).TotalMilliseconds / 10, 15, 100),
-                Math.Min(Stopwatch.GetElapsedTime(asked).TotalMilliseconds * 3, 300));
+            // Polling takes CPU time from the processes that are waited for, so a long wait polls less often.
+            double pause = Math.Clamp(Stopwatch.GetElapsedTime(start).TotalMilliseconds / 10, 15, 100);
             never.Wait(TimeSpan.FromMilliseconds(pause), TestContext.Current.CancellationToken);
         }
     }

@@ -125,8 +125,6 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
         string percent = "";
         while (percent is "" or "0" && !import.IsCompleted)
         {
-            // Asking without a pause would take CPU time from the import.
-            await Task.WhenAny(import, Task.Delay(20, TestContext.Current.CancellationToken));
             percent = (await admin.GetAsync(Progress)).Text;
         }
 
