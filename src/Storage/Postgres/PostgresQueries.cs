@@ -64,7 +64,7 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, TimeProv
         Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
     {
         change = AuditScope.Join(change, time);
-        var (result, sent) = await pool.WriteAsync(
+        var (result, sent) = await pool.WriteInTurnAsync(
             async (connection, stop) =>
             {
                 _ = await Sql.RunAsync(connection, LockDirectory, stop).ConfigureAwait(false);

@@ -13,9 +13,14 @@ internal sealed class ReadPool(
 {
     private DatabaseSource _source = source;
     private readonly SemaphoreSlim _free = new(options.ReadConnections, options.ReadConnections);
+    private readonly SemaphoreSlim _turn = new(1, 1);
     private int _waiting;
 
-    public void Dispose() => _free.Dispose();
+    public void Dispose()
+    {
+        _free.Dispose();
+        _turn.Dispose();
+    }
 
     /// <summary>Switches later reads to the given connection source.</summary>
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
@@ -27,26 +32,7 @@ internal sealed class ReadPool(
         Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
         CancellationToken cancellationToken)
     {
-        if (availability.IsUnreachable)
-        {
-            throw new StoreUnavailableException("The database is unavailable.");
-        }
-
-        if (Interlocked.Increment(ref _waiting) > options.ReadsWaitingMax)
-        {
-            Interlocked.Decrement(ref _waiting);
-            throw new StoreUnavailableException("Too many reads are waiting for the database.");
-        }
-
-        try
-        {
-            await _free.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
-        }
-
+        await WaitAsync(_free, cancellationToken).ConfigureAwait(false);
         metrics.Reads.Add(1);
         try
         {
@@ -83,5 +69,46 @@ internal sealed class ReadPool(
             },
             write,
             cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Like <see cref="WriteAsync"/>, for transactions that all need the same lock. They wait for each other without a
+    /// connection, so that a flood of them leaves the pool to the reads.
+    /// </summary>
+    public async Task<TResult> WriteInTurnAsync<TResult>(
+        Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
+    {
+        await WaitAsync(_turn, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await WriteAsync(write, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private async ValueTask WaitAsync(SemaphoreSlim semaphore, CancellationToken cancellationToken)
+    {
+        if (availability.IsUnreachable)
+        {
+            throw new StoreUnavailableException("The database is unavailable.");
+        }
+
+        if (Interlocked.Increment(ref _waiting) > options.ReadsWaitingMax)
+        {
+            Interlocked.Decrement(ref _waiting);
+            throw new StoreUnavailableException("Too many reads are waiting for the database.");
+        }
+
+        try
+        {
+            await semaphore.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waiting);
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Collections;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -27,9 +26,8 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
         $"SELECT s.kind, s.name, s.grantee, {ShareSql.Identifier}, s.rights FROM share s "
         + "JOIN account o ON o.id = s.mailbox WHERE s.mailbox = $1 ";
 
-    private const string OfPart = "mailbox = $1 AND kind = $2 AND name = $3";
-
-    private const string SumOfRights = $"SELECT CAST(sum(rights) AS bigint) FROM share WHERE {OfPart}";
+    private const string SumOfRights =
+        "SELECT CAST(sum(rights) AS bigint) FROM share WHERE mailbox = $1 AND kind = $2 AND name = $3";
 
     public async ValueTask<ImmutableArray<ReceivedShare>> ListReceivedAsync(
         AccountId reader, MailboxId? owner, params ShareKind[] kinds)
@@ -89,70 +87,13 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
 
                 object[] key = [owner.Value, (long)part.Kind, part.Name];
                 var before = await session.NumberAsync(SumOfRights, key).ConfigureAwait(false);
-                var outcome = await ChangeAsync(session, found, part, identifier, change).ConfigureAwait(false);
+                var outcome = await GrantWrites.ChangeAsync(session, found, [part], identifier, change)
+                    .ConfigureAwait(false);
                 var mayLose = change.Removed != AccessRights.None && before is not null
                     && before != await session.NumberAsync(SumOfRights, key).ConfigureAwait(false);
                 return (outcome, mayLose ? new ChangeNotice(found.DomainName) : default);
             },
             static result => result.Notice, CancellationToken.None).ConfigureAwait(false)).Outcome;
-
-    /// <summary>Changes a grant inside a transaction that changes the directory.</summary>
-    public static async ValueTask<GrantOutcome> ChangeAsync(
-        ISqlSession session, AccountRecord owner, SharedPart part, string identifier, RightsChange change)
-    {
-        if (await FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false) is not { } grantee)
-        {
-            return GrantOutcome.UnknownGrantee;
-        }
-
-        if (grantee == Grantee.Of(owner.Id))
-        {
-            return GrantOutcome.IsOwner;
-        }
-
-        if (part.Kind == ShareKind.Folder
-            && !await LockFolderAsync(session, owner.Id.Mailbox, part.Name).ConfigureAwait(false))
-        {
-            return GrantOutcome.NotFound;
-        }
-
-        // The default calendar and address book have no row until the owner's first write.
-        if (part is { Kind: ShareKind.Calendar or ShareKind.AddressBook, Name: not Collection.DefaultName }
-            && change.Added != AccessRights.None && await session.NumberAsync(
-                "SELECT id FROM collection WHERE mailbox = $1 AND kind = $2 AND name = $3 FOR UPDATE", owner.Id.Value,
-                (long)(part.Kind == ShareKind.Calendar ? CollectionKind.Calendar : CollectionKind.AddressBook),
-                part.Name).ConfigureAwait(false) is null)
-        {
-            return GrantOutcome.NotFound;
-        }
-
-        object[] key = [owner.Id.Value, (long)part.Kind, part.Name, grantee.Value];
-        var old = await session.NumberAsync($"SELECT rights FROM share WHERE {OfPart} AND grantee = $4", key)
-            .ConfigureAwait(false);
-        var rights = change.Of((AccessRights)(old ?? 0));
-        if (rights == AccessRights.None)
-        {
-            _ = await session.RunAsync($"DELETE FROM share WHERE {OfPart} AND grantee = $4", key).ConfigureAwait(false);
-            return GrantOutcome.Done;
-        }
-
-        if (old is null && await session.NumberAsync("SELECT is_shared FROM account WHERE id = $1", grantee.Value)
-            .ConfigureAwait(false) > 0)
-        {
-            return GrantOutcome.IsSharedMailbox;
-        }
-
-        if (old is null && await IsFullAsync(session, key).ConfigureAwait(false))
-        {
-            return GrantOutcome.TooMany;
-        }
-
-        _ = await session.RunAsync(
-            "INSERT INTO share (mailbox, kind, name, grantee, rights) VALUES ($1, $2, $3, $4, $5) "
-            + "ON CONFLICT (mailbox, kind, name, grantee) DO UPDATE SET rights = excluded.rights",
-            [.. key, (long)rights]).ConfigureAwait(false);
-        return GrantOutcome.Done;
-    }
 
     /// <summary>Returns null if the tenant has no such user or group. An address may itself begin with "$".</summary>
     public static async ValueTask<Grantee?> FindGranteeAsync(ISqlSession session, TenantId tenant, string identifier)
@@ -178,21 +119,6 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
             && await session.FindAccountAsync(identifier[..at], identifier[(at + 1)..]).ConfigureAwait(false)
                 is { } user && user.Tenant == tenant ? Grantee.Of(user.Id) : null;
     }
-
-    /// <summary>
-    /// Waits for a rename or deletion, so that no grant is left for a later folder of that name. Returns false if the
-    /// folder does not exist.
-    /// </summary>
-    public static async ValueTask<bool> LockFolderAsync(ISqlSession session, MailboxId owner, string name) =>
-        await session.NumberAsync(
-            "SELECT id FROM folder WHERE mailbox = $1 AND name = $2 AND name <> '' FOR UPDATE", owner.Value, name)
-            .ConfigureAwait(false) is not null;
-
-    private static async ValueTask<bool> IsFullAsync(ISqlSession session, object[] key) =>
-        await session.NumberAsync($"SELECT count(*) FROM share WHERE {OfPart}", key[..3]).ConfigureAwait(false)
-            >= GrantsPerPartMax
-        || await session.NumberAsync("SELECT count(*) FROM share WHERE mailbox = $1", key[0]).ConfigureAwait(false)
-            >= GrantsPerOwnerMax;
 
     public static ReceivedShare Unite(IEnumerable<ReceivedShare> shares) =>
         shares.Aggregate(static (all, next) => all with { Rights = all.Rights | next.Rights });

@@ -70,7 +70,7 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
             foreach (var name in folders.TakeWhile(_ => grants < ShareStore.GrantsPerOwnerMax))
             {
                 if (FolderName.Parents(name).LastOrDefault() is { } parent
-                    && await ShareStore.LockFolderAsync(session, owner, name).ConfigureAwait(false))
+                    && await GrantWrites.LockFolderAsync(session, owner, name).ConfigureAwait(false))
                 {
                     grants += await session.RunAsync(
                         "INSERT INTO share (mailbox, kind, name, grantee, rights) SELECT mailbox, kind, $2, grantee, "

@@ -8,6 +8,8 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// <summary>Adds shared mailboxes, and turns users into shared mailboxes and back.</summary>
 internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
 {
+    private const int LockAttemptsMax = 20;
+
     /// <summary>The credentials are deleted because nodes of the previous release do not know is_shared.</summary>
     private const string SetShared =
         "UPDATE account SET is_shared = $3, is_master = 0, salt = NULL, iterations = NULL, stored_key = NULL, "
@@ -79,24 +81,44 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
                 account.Tenant.Value, copiesSent ? 1L : 0L),
             cancellationToken);
 
-    /// <summary>Sets a grantee's rights on several parts in one commit. It stops at the first that fails.</summary>
-    public Task<GrantOutcome> SetRightsAsync(
+    /// <summary>Sets a grantee's rights on several parts in one commit.</summary>
+    /// <param name="parts">One part, or several folders.</param>
+    public async Task<GrantOutcome> SetRightsAsync(
         AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier, AccessRights rights,
-        CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            async session =>
-            {
-                var outcome = await session.FindAccountAsync(owner.Id).ConfigureAwait(false) is { } now
-                    && now.Tenant == owner.Tenant ? GrantOutcome.Done : GrantOutcome.NotFound;
-                for (var index = 0; index < parts.Count && outcome == GrantOutcome.Done; index++)
-                {
-                    outcome = await ShareStore.ChangeAsync(
-                        session, owner, parts[index], identifier, RightsChange.To(rights)).ConfigureAwait(false);
-                }
+        CancellationToken cancellationToken)
+    {
+        var (mailbox, names) = (owner.Id.Mailbox, parts.Select(static part => part.Name).ToArray());
+        var (awaited, outcome) = (names[0], (GrantOutcome?)null);
+        for (var attempt = 0; outcome is null && attempt < LockAttemptsMax; attempt++)
+        {
+            outcome = await engine.ChangeAsync(
+                TryAsync, done => done is null ? default : new ChangeNotice(owner.DomainName), cancellationToken)
+                .ConfigureAwait(false);
+        }
 
-                return outcome;
-            },
-            _ => new ChangeNotice(owner.DomainName), cancellationToken);
+        return outcome ?? GrantOutcome.NotFound;
+
+        // Returns null if a folder is busy. The next attempt waits for that folder before it locks any other.
+        async ValueTask<GrantOutcome?> TryAsync(ISqlSession session)
+        {
+            if ((await session.FindAccountAsync(owner.Id).ConfigureAwait(false))?.Tenant != owner.Tenant
+                || (names.Length > 1
+                    && !await GrantWrites.LockFolderAsync(session, mailbox, awaited).ConfigureAwait(false)))
+            {
+                return GrantOutcome.NotFound;
+            }
+
+            if (names.Length > 1
+                && await GrantWrites.TryLockFoldersAsync(session, mailbox, names).ConfigureAwait(false) is { } busy)
+            {
+                awaited = busy;
+                return null;
+            }
+
+            return await GrantWrites.ChangeAsync(session, owner, parts, identifier, RightsChange.To(rights))
+                .ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Returns null if the tenant has no such user or group.</summary>
     public ValueTask<Grantee?> FindGranteeAsync(

@@ -1,0 +1,124 @@
+using MailCluster.Actors.Collections;
+using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <summary>
+/// Writes grants inside a transaction. Mail for a locked folder has to wait, so the number of statements does not grow
+/// with the number of folders.
+/// </summary>
+internal static class GrantWrites
+{
+    private const string OfParts = "mailbox = $1 AND kind = $2 AND name = ANY ($3)";
+
+    private const string LockFolders =
+        "SELECT name FROM folder WHERE mailbox = $1 AND name = ANY ($2) AND name <> '' FOR UPDATE";
+
+    /// <summary>Changes all of the grants or none. The transaction must be a change of the directory.</summary>
+    /// <param name="parts">One part, or several folders that <see cref="TryLockFoldersAsync"/> has locked.</param>
+    public static async ValueTask<GrantOutcome> ChangeAsync(
+        ISqlSession session, AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier,
+        RightsChange change)
+    {
+        if (await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false)
+            is not { } grantee)
+        {
+            return GrantOutcome.UnknownGrantee;
+        }
+
+        if (grantee == Grantee.Of(owner.Id))
+        {
+            return GrantOutcome.IsOwner;
+        }
+
+        if (!await LockAsync(session, owner.Id.Mailbox, parts[0], change).ConfigureAwait(false))
+        {
+            return GrantOutcome.NotFound;
+        }
+
+        var (mailbox, kind) = (owner.Id.Value, (long)parts[0].Kind);
+        string[] names = [.. parts.Select(static part => part.Name)];
+        var old = (await session.ListAsync(
+            $"SELECT name, rights FROM share WHERE {OfParts} AND grantee = $4",
+            static row => (row.Text(0), (AccessRights)row.Number(1)), mailbox, kind, names, grantee.Value)
+            .ConfigureAwait(false)).ToDictionary();
+        var kept = Array.FindAll(names, name => change.Of(old.GetValueOrDefault(name)) != AccessRights.None);
+        if (Array.FindAll(kept, name => !old.ContainsKey(name)) is [_, ..] added
+            && await CheckNewAsync(session, mailbox, kind, added, grantee).ConfigureAwait(false) is { } refused)
+        {
+            return refused;
+        }
+
+        if (old.Keys.Except(kept).ToArray() is [_, ..] ended)
+        {
+            _ = await session.RunAsync(
+                $"DELETE FROM share WHERE {OfParts} AND grantee = $4", mailbox, kind, ended, grantee.Value)
+                .ConfigureAwait(false);
+        }
+
+        await session.InsertAsync(
+            "share",
+            [
+                new("mailbox", Array.ConvertAll(kept, _ => mailbox)), new("kind", Array.ConvertAll(kept, _ => kind)),
+                new("name", kept), new("grantee", Array.ConvertAll(kept, _ => grantee.Value)),
+                new("rights", Array.ConvertAll(kept, name => (long)change.Of(old.GetValueOrDefault(name)))),
+            ],
+            "ON CONFLICT (mailbox, kind, name, grantee) DO UPDATE SET rights = excluded.rights").ConfigureAwait(false);
+        return GrantOutcome.Done;
+    }
+
+    /// <summary>
+    /// Waits for a rename or deletion, so that no grant is left for a later folder of that name. Returns false if the
+    /// folder does not exist.
+    /// </summary>
+    public static async ValueTask<bool> LockFolderAsync(ISqlSession session, MailboxId owner, string name) =>
+        await session.NumberAsync(
+            "SELECT id FROM folder WHERE mailbox = $1 AND name = $2 AND name <> '' FOR UPDATE", owner.Value, name)
+            .ConfigureAwait(false) is not null;
+
+    /// <summary>
+    /// Locks the folders without waiting. Commits of mail lock folders in any order, so waiting for one while holding
+    /// another could deadlock. Returns a folder that is busy or does not exist, or null if all are locked.
+    /// </summary>
+    public static async ValueTask<string?> TryLockFoldersAsync(ISqlSession session, MailboxId owner, string[] names) =>
+        names.Except(await session.ListAsync(
+            LockFolders + " SKIP LOCKED", static row => row.Text(0), owner.Value, names).ConfigureAwait(false))
+            .FirstOrDefault();
+
+    /// <summary>Returns false if the part has to exist and does not.</summary>
+    private static async ValueTask<bool> LockAsync(
+        ISqlSession session, MailboxId owner, SharedPart part, RightsChange change) => part switch
+        {
+            { Kind: ShareKind.Folder } => await LockFolderAsync(session, owner, part.Name).ConfigureAwait(false),
+
+            // The default calendar and address book have no row until the owner's first write.
+            { Kind: ShareKind.Calendar or ShareKind.AddressBook, Name: not Collection.DefaultName } =>
+                change.Added == AccessRights.None || await session.NumberAsync(
+                    "SELECT id FROM collection WHERE mailbox = $1 AND kind = $2 AND name = $3 FOR UPDATE", owner.Value,
+                    (long)(part.Kind == ShareKind.Calendar ? CollectionKind.Calendar : CollectionKind.AddressBook),
+                    part.Name).ConfigureAwait(false) is not null,
+            _ => true,
+        };
+
+    /// <summary>Returns null if the grantee may get a new grant on each of these parts.</summary>
+    private static async ValueTask<GrantOutcome?> CheckNewAsync(
+        ISqlSession session, long mailbox, long kind, string[] names, Grantee grantee)
+    {
+        if (await session.NumberAsync("SELECT is_shared FROM account WHERE id = $1", grantee.Value)
+            .ConfigureAwait(false) > 0)
+        {
+            return GrantOutcome.IsSharedMailbox;
+        }
+
+        var fullest = await session.NumberAsync(
+            $"SELECT count(*) FROM share WHERE {OfParts} GROUP BY name ORDER BY 1 DESC LIMIT 1", mailbox, kind, names)
+            .ConfigureAwait(false);
+        var all = await session.NumberAsync("SELECT count(*) FROM share WHERE mailbox = $1", mailbox)
+            .ConfigureAwait(false);
+        return fullest >= ShareStore.GrantsPerPartMax || all + names.Length > ShareStore.GrantsPerOwnerMax
+            ? GrantOutcome.TooMany : null;
+    }
+}
