@@ -195,6 +195,38 @@ public sealed class FolderWatchTests
         });
     }
 
+    [Fact]
+    public void Sessions_that_one_notification_wakes_share_a_read_but_not_one_that_began_before_it()
+    {
+        using var run = new MailboxRun(1);
+        var store = new Inboxes(run.Store);
+        using var folders = new OpenFolders(store, run.Region);
+        run.Scheduler.Run(async () =>
+        {
+            var inbox = folders.Open(Alice, FolderId.Inbox);
+            await inbox.RefreshAsync(default);
+            store.Latency = () => Task.Delay(TimeSpan.FromSeconds(10), run.Scheduler.Time);
+            await DeliverAsync();
+            var counts = await Task.WhenAll(RefreshAsync(), RefreshAsync(), RefreshAsync());
+            Assert.Equal([1, 1, 1], counts);
+            Assert.Equal(2, store.Loads);
+
+            await DeliverAsync();
+            var early = RefreshAsync();
+            await DeliverAsync();
+            counts = await Task.WhenAll(early, RefreshAsync());
+            Assert.Equal([2, 3], counts);
+
+            async Task<int> RefreshAsync() => (await inbox.RefreshAsync(default))!.Count;
+
+            async Task DeliverAsync()
+            {
+                await run.DeliverAsync(Alice);
+                await Task.Delay(TimeSpan.FromSeconds(1), run.Scheduler.Time);
+            }
+        });
+    }
+
     private static SelectedFolder Select(OpenFolders folders, TimeProvider time) =>
         new(folders, new RecentMarks(time), Alice, FolderId.Inbox, isReadOnly: true);
 
@@ -210,12 +242,20 @@ public sealed class FolderWatchTests
     {
         public bool IsDown { get; set; }
 
-        public ValueTask<FolderView?> LoadAsync(
-            MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) => IsDown
-            ? throw new StoreUnavailableException("The database is down.")
-            : new(new FolderView(
+        public Func<Task> Latency { get; set; } = () => Task.CompletedTask;
+
+        public int Loads { get; private set; }
+
+        public async ValueTask<FolderView?> LoadAsync(
+            MailboxId mailbox, FolderId folder, CancellationToken cancellationToken)
+        {
+            Loads++;
+            var view = IsDown ? throw new StoreUnavailableException("The database is down.") : new FolderView(
                 folder, default, default, default, [],
-                [.. database.Rows(mailbox).Select(_ => default(FolderMessage))]));
+                [.. database.Rows(mailbox).Select(_ => default(FolderMessage))]);
+            await Latency();
+            return view;
+        }
 
         public ValueTask<FolderDelta?> ReadChangesAsync(
             MailboxId mailbox, FolderView since, CancellationToken cancellationToken) => default;

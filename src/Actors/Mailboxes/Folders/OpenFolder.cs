@@ -25,6 +25,9 @@ public sealed class OpenFolder
     /// </summary>
     private TaskCompletionSource<FolderView?>? _nextRead;
     private bool _isReading;
+
+    /// <summary>The read in progress, and the <see cref="Version"/> just before it started.</summary>
+    private (Task<FolderView?> Task, long Version)? _currentRead;
     private long _highestNotified;
     private long _version = 1;
 
@@ -100,9 +103,18 @@ public sealed class OpenFolder
         lock (_gate)
         {
             Note(atLeast);
-            if (!asksStore && _view is not null && _readVersion == Version && _folders.IsNotifiedOf(_mailbox))
+            if (!asksStore && _view is not null && _folders.IsNotifiedOf(_mailbox))
             {
-                return new(_view);
+                if (_readVersion == Version)
+                {
+                    return new(_view);
+                }
+
+                // One notification wakes all sessions in IDLE. The first starts a read, which serves the others too.
+                if (_currentRead is { } current && current.Version == Version)
+                {
+                    return new(current.Task);
+                }
             }
 
             // A read in progress may have started before the change, so only the next one counts.
@@ -128,6 +140,7 @@ public sealed class OpenFolder
             lock (_gate)
             {
                 (waiting, _nextRead) = (_nextRead!, null);
+                _currentRead = (waiting.Task, Version);
             }
 
             var read = ReadAsync();
@@ -136,6 +149,7 @@ public sealed class OpenFolder
             await Task.WhenAny(read);
             lock (_gate)
             {
+                _currentRead = null;
                 isRequested = _isReading = _nextRead is not null;
             }
 
