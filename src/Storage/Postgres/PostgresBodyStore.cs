@@ -1,4 +1,3 @@
-using System.Data;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -84,16 +83,10 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         var rest = new List<(long Body, long Offset, Memory<byte> Destination)>();
         var tails = new List<Piece>();
         var count = 0;
-        await using (var command = new NpgsqlCommand(Beginnings, connection)
-        {
-            Parameters =
-            {
-                new NpgsqlParameter<long[]> { TypedValue = [.. wanted.Span.ToArray().Select(each => each.Body.Value)] },
-                new NpgsqlParameter<int[]> { TypedValue = [.. wanted.Span.ToArray().Select(each => each.Octets)] },
-            },
-        })
-        await using (var rows = await command.ExecuteReaderAsync(
-            CommandBehavior.SequentialAccess, cancellationToken).ConfigureAwait(false))
+        await using (var batch = LookupBatch.Create(connection).With(
+            Beginnings, Array.ConvertAll(wanted.ToArray(), static each => each.Body.Value),
+            Array.ConvertAll(wanted.ToArray(), static each => each.Octets)))
+        await using (var rows = await batch.StreamAsync(cancellationToken).ConfigureAwait(false))
         {
             for (; await rows.ReadAsync(cancellationToken).ConfigureAwait(false) && !rows.IsDBNull(0); count++)
             {
@@ -129,17 +122,11 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         NpgsqlConnection connection, List<Piece> pieces, CancellationToken cancellationToken)
     {
         var rest = new List<(long Body, long Offset, Memory<byte> Destination)>();
-        await using (var command = new NpgsqlCommand(Tails, connection)
-        {
-            Parameters =
-            {
-                new NpgsqlParameter<long[]> { TypedValue = [.. pieces.Select(static each => each.Body)] },
-                new NpgsqlParameter<long[]> { TypedValue = [.. pieces.Select(static each => each.Offset)] },
-                new NpgsqlParameter<int[]> { TypedValue = [.. pieces.Select(static each => each.Destination.Length)] },
-            },
-        })
-        await using (var rows = await command.ExecuteReaderAsync(
-            CommandBehavior.SequentialAccess, cancellationToken).ConfigureAwait(false))
+        await using (var batch = LookupBatch.Create(connection).With(
+            Tails, pieces.Select(static each => each.Body).ToArray(),
+            pieces.Select(static each => each.Offset).ToArray(),
+            pieces.Select(static each => each.Destination.Length).ToArray()))
+        await using (var rows = await batch.StreamAsync(cancellationToken).ConfigureAwait(false))
         {
             foreach (var piece in pieces)
             {
@@ -175,17 +162,9 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     private static async ValueTask<int> ReadMessageAsync(
         NpgsqlConnection connection, Piece piece, CancellationToken cancellationToken)
     {
-        await using var command = new NpgsqlCommand(HeadOfMessage, connection)
-        {
-            Parameters =
-            {
-                new NpgsqlParameter<long> { TypedValue = piece.Mailbox },
-                new NpgsqlParameter<long> { TypedValue = piece.Number },
-                new NpgsqlParameter<long> { TypedValue = piece.Body },
-                new NpgsqlParameter<int> { TypedValue = piece.Destination.Length },
-            },
-        };
-        return await ReadHeadAsync(connection, command, piece, cancellationToken).ConfigureAwait(false) ?? -1;
+        await using var batch = LookupBatch.Create(connection).With(
+            HeadOfMessage, piece.Mailbox, piece.Number, piece.Body, piece.Destination.Length);
+        return await ReadHeadAsync(connection, batch, piece, cancellationToken).ConfigureAwait(false) ?? -1;
     }
 
     /// <exception cref="StoreUnavailableException">
@@ -195,29 +174,21 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         NpgsqlConnection connection, Piece piece, CancellationToken cancellationToken)
     {
         // The offset is clamped to an int. Beyond the largest possible head, only the sizes are needed.
-        await using var command = new NpgsqlCommand(HeadOfBody, connection)
-        {
-            Parameters =
-            {
-                new NpgsqlParameter<long> { TypedValue = piece.Body },
-                new NpgsqlParameter<long> { TypedValue = Math.Min(piece.Offset, int.MaxValue - 1) },
-                new NpgsqlParameter<int> { TypedValue = piece.Destination.Length },
-            },
-        };
-        return await ReadHeadAsync(connection, command, piece, cancellationToken).ConfigureAwait(false)
+        await using var batch = LookupBatch.Create(connection).With(
+            HeadOfBody, piece.Body, Math.Min(piece.Offset, int.MaxValue - 1), piece.Destination.Length);
+        return await ReadHeadAsync(connection, batch, piece, cancellationToken).ConfigureAwait(false)
             ?? throw DeletedBody.Failure(piece.Body);
     }
 
     /// <summary>Returns the number of bytes read, or null if the query finds no row.</summary>
     private static async ValueTask<int?> ReadHeadAsync(
-        NpgsqlConnection connection, NpgsqlCommand command, Piece piece, CancellationToken cancellationToken)
+        NpgsqlConnection connection, NpgsqlBatch batch, Piece piece, CancellationToken cancellationToken)
     {
         long octets;
         int head;
         int chunks;
         int taken;
-        await using (var row = await command.ExecuteReaderAsync(
-            CommandBehavior.SequentialAccess | CommandBehavior.SingleRow, cancellationToken).ConfigureAwait(false))
+        await using (var row = await batch.StreamAsync(cancellationToken).ConfigureAwait(false))
         {
             if (!await row.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
@@ -255,19 +226,10 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         NpgsqlConnection connection, long body, long offset, int length, Memory<byte> destination,
         CancellationToken cancellationToken)
     {
-        await using var command = new NpgsqlCommand(s_chunks, connection)
-        {
-            Parameters =
-            {
-                new NpgsqlParameter<long> { TypedValue = body },
-                new NpgsqlParameter<long> { TypedValue = offset },
-                new NpgsqlParameter<int> { TypedValue = length },
-                new NpgsqlParameter<int> { TypedValue = (int)(offset / BodyLayout.ChunkOctets) + 1 },
-                new NpgsqlParameter<int> { TypedValue = (int)((offset + length - 1) / BodyLayout.ChunkOctets) + 1 },
-            },
-        };
-        await using var rows = await command.ExecuteReaderAsync(
-            CommandBehavior.SequentialAccess, cancellationToken).ConfigureAwait(false);
+        await using var batch = LookupBatch.Create(connection).With(
+            s_chunks, body, offset, length, (int)(offset / BodyLayout.ChunkOctets) + 1,
+            (int)((offset + length - 1) / BodyLayout.ChunkOctets) + 1);
+        await using var rows = await batch.StreamAsync(cancellationToken).ConfigureAwait(false);
         var taken = 0;
         while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
         {

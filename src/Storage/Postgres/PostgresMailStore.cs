@@ -313,11 +313,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var watch = new RollbackWatch(
             _availability,
             () => _writers.Select((writer, lane) => new CommitToken(node.Id.Value, lane, writer.Position)));
-        return async (connection, stop) =>
-        {
-            await watch.CheckAsync(new PostgresQueries(connection, stop)).ConfigureAwait(false);
-            await BeatAsync(connection, stop).ConfigureAwait(false);
-        };
+        return (connection, stop) => watch.CheckAsync(new PostgresQueries(connection, stop));
     }
 
     /// <summary>
@@ -329,9 +325,6 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         await Sql.ScalarAsync<long>(
             connection, "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2",
             cancellationToken, node.Id.Value, _options.CommitConnections).ConfigureAwait(false);
-
-    private static async Task BeatAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
-        await Sql.ScalarAsync<int>(connection, "SELECT 1", cancellationToken).ConfigureAwait(false);
 
     private void CreateJobs(SealedBodyStore bodies, RemovedStore removed, ILogger log)
     {

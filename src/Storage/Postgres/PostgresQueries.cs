@@ -10,6 +10,22 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
     public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values) =>
         Sql.ListAsync(connection, sql, row => read(new PostgresRow(row)), stop, values);
 
+    public async ValueTask LookUpAsync(params SqlLookup[] lookups)
+    {
+        await using var batch = lookups.Aggregate(
+            LookupBatch.Create(connection), static (batch, lookup) => batch.With(lookup.Sql, lookup.Values));
+        await using var rows = await batch.ExecuteReaderAsync(stop).ConfigureAwait(false);
+        var row = new PostgresRow(rows);
+        foreach (var lookup in lookups)
+        {
+            _ = await rows.NextResultAsync(stop).ConfigureAwait(false);
+            while (await rows.ReadAsync(stop).ConfigureAwait(false))
+            {
+                lookup.Add(row);
+            }
+        }
+    }
+
     public async ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "")
     {
         if (columns[0].Values.Length > 0)

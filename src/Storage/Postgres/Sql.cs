@@ -14,12 +14,16 @@ internal static class Sql
 #pragma warning disable CA2100 // a constant of this program
         var command = new NpgsqlCommand(sql, connection);
 #pragma warning restore CA2100
+        Bind(command.Parameters, values);
+        return command;
+    }
+
+    public static void Bind(NpgsqlParameterCollection parameters, ReadOnlySpan<object?> values)
+    {
         foreach (var value in values)
         {
-            command.Parameters.Add(value as NpgsqlParameter ?? new NpgsqlParameter { Value = value ?? DBNull.Value });
+            parameters.Add(value as NpgsqlParameter ?? new NpgsqlParameter { Value = value ?? DBNull.Value });
         }
-
-        return command;
     }
 
     public static async ValueTask<int> RunAsync(

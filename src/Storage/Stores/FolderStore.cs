@@ -11,15 +11,20 @@ namespace MailCluster.Storage.Stores;
 /// Reads folders on both engines. Counters are read before messages, so a concurrent change may be seen twice but is
 /// never missed.
 /// </summary>
-internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
+internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 {
     private const string Message =
         "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, "
         + "more_keywords FROM message ";
 
-    /// <summary>$4 is the folder's UIDNEXT, which leaves out the messages of an unfinished COPY.</summary>
+    /// <summary>Lists the messages above the UID $3, without those of an unfinished COPY.</summary>
     internal const string ListMessages =
-        Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < $4";
+        Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < "
+        + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = $2)";
+
+    /// <summary>Adds the messages up to the UID $3 that have changed since the MODSEQ $4.</summary>
+    internal const string ListChanges =
+        $"{ListMessages} UNION ALL {Message}WHERE mailbox = $1 AND changed > $4 AND uid <= $3 AND folder = $2";
 
     /// <summary>The columns that <see cref="ReadFolder"/> reads.</summary>
     internal const string FolderColumns =
@@ -48,31 +53,32 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         $"SELECT next_folder, (SELECT 1 FROM share s WHERE s.grantee IN {ShareSql.GranteesOfReader} AND s.kind <= 2 "
         + "LIMIT 1), (SELECT 1 FROM share s WHERE s.mailbox = $1 AND s.kind = 2 LIMIT 1) FROM mailbox WHERE id = $1";
 
+    private const string FindHead =
+        $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
+        + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2";
+
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
     public ValueTask<MailboxFolders?> ListAsync(
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
         engine.ReadAsync(async session =>
         {
-            var summary = await session.FindAsync(
+            var summary = new SqlLookup<MailboxFolders>(
                 Summary,
-                static row => new MailboxFolders([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
+                static row => new([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
                 {
                     HasShares = !row.IsNull(1),
                     HasGrants = !row.IsNull(2),
                 },
-                mailbox.Value).ConfigureAwait(false);
-            if (summary is null)
-            {
-                return null;
-            }
-
-            var folders = await session.ListAsync(
-                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value).ConfigureAwait(false);
-            var subscribed = await session.ListAsync(
+                mailbox.Value);
+            var folders = new SqlLookup<FolderRow>(
+                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value);
+            var subscribed = new SqlLookup<string>(
                 "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
-                mailbox.Value).ConfigureAwait(false);
-            return summary with { Folders = folders, Subscribed = subscribed };
+                mailbox.Value);
+            await session.LookUpAsync(summary, folders, subscribed).ConfigureAwait(false);
+            return summary.Rows is [var found]
+                ? found with { Folders = folders.Rows, Subscribed = subscribed.Rows } : null;
         },
         cancellationToken);
 
@@ -107,18 +113,12 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
         engine.ReadAsync(async session =>
         {
-            var head = await HeadAsync(session, mailbox, folder).ConfigureAwait(false);
-            if (head.IsEmpty)
-            {
-                return null;
-            }
-
-            var messages = await session.ListAsync(
-                ListMessages, Read, mailbox.Value, (long)folder.Value, 0L, (long)head[0].Next.Value)
-                .ConfigureAwait(false);
-            var keywords = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
-            return new FolderView(
-                folder, head[0].Validity, head[0].Next, head[0].Highest, keywords, ByUid(messages).AsSpan());
+            var (heads, keywords) = (HeadOf(mailbox, folder), KeywordsOf(mailbox));
+            var messages = new SqlLookup<FolderMessage>(ListMessages, Read, mailbox.Value, (long)folder.Value, 0L);
+            await session.LookUpAsync(heads, messages, keywords).ConfigureAwait(false);
+            return heads.Rows is not [var head] ? null : new FolderView(
+                folder, head.Validity, head.Next, head.Highest, keywords.Rows,
+                ByUid(head.Known(messages.Rows)).AsSpan());
         },
         cancellationToken);
 
@@ -126,24 +126,18 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken) =>
         engine.ReadAsync(async session =>
         {
-            var head = await HeadAsync(session, mailbox, since.Folder).ConfigureAwait(false);
+            var (heads, keywords) = (HeadOf(mailbox, since.Folder), KeywordsOf(mailbox));
+            var removed = RemovedFrom(mailbox, since.Folder, since.HighestModSeq);
+            var messages = new SqlLookup<FolderMessage>(
+                ListChanges, Read, mailbox.Value, (long)since.Folder.Value,
+                since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value, since.HighestModSeq.Value);
+            await session.LookUpAsync(heads, messages, keywords, removed).ConfigureAwait(false);
 
             // The tombstone floor is per mailbox. An unchanged folder has not lost any removal below it.
-            if (head.IsEmpty || head[0].Validity != since.UidValidity
-                || (head[0].Floor > since.HighestModSeq.Value && head[0].Highest != since.HighestModSeq))
-            {
-                return null;
-            }
-
-            var last = since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value;
-            var messages = await session.ListAsync(
-                ListMessages + " UNION ALL " + Message
-                + "WHERE mailbox = $1 AND changed > $5 AND uid <= $3 AND folder = $2",
-                Read, mailbox.Value, (long)since.Folder.Value, last, (long)head[0].Next.Value,
-                since.HighestModSeq.Value).ConfigureAwait(false);
-            var keywords = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
-            var removed = await RemovedAsync(session, mailbox, since.Folder, since.HighestModSeq).ConfigureAwait(false);
-            return new FolderDelta(head[0].Highest, head[0].Next, keywords, messages, removed);
+            return heads.Rows is not [var head] || head.Validity != since.UidValidity
+                || (head.Floor > since.HighestModSeq.Value && head.Highest != since.HighestModSeq)
+                ? null
+                : new FolderDelta(head.Highest, head.Next, keywords.Rows, head.Known(messages.Rows), removed.Rows);
         },
         cancellationToken);
 
@@ -157,27 +151,22 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
         engine.ReadAsync<ImmutableArray<Uid>?>(async session =>
         {
-            var head = await HeadAsync(session, mailbox, folder).ConfigureAwait(false);
-            return head.IsEmpty || head[0].Floor > since.Value
-                ? null : await RemovedAsync(session, mailbox, folder, since).ConfigureAwait(false);
+            var (heads, removed) = (HeadOf(mailbox, folder), RemovedFrom(mailbox, folder, since));
+            await session.LookUpAsync(heads, removed).ConfigureAwait(false);
+            return heads.Rows is not [var head] || head.Floor > since.Value ? null : removed.Rows;
         },
         cancellationToken);
 
-    private static ValueTask<ImmutableArray<Uid>> RemovedAsync(
-        ISqlSession session, MailboxId mailbox, FolderId folder, ModSeq since) =>
-        session.ListAsync(
-            "SELECT uid FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
-            static row => new Uid((uint)row.Number(0)), mailbox.Value, since.Value, (long)folder.Value);
+    private static SqlLookup<Uid> RemovedFrom(MailboxId mailbox, FolderId folder, ModSeq since) => new(
+        "SELECT uid FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
+        static row => new Uid((uint)row.Number(0)), mailbox.Value, since.Value, (long)folder.Value);
+
+    private static SqlLookup<Head> HeadOf(MailboxId mailbox, FolderId folder) =>
+        new(FindHead, Head.Read, mailbox.Value, (long)folder.Value);
 
     private static ValueTask<ImmutableArray<Head>> HeadAsync(
         ISqlSession session, MailboxId mailbox, FolderId folder) =>
-        session.ListAsync(
-            $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
-            + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2",
-            static row => new Head(
-                new UidValidity((uint)row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
-                row.Number(3)),
-            mailbox.Value, (long)folder.Value);
+        session.ListAsync(FindHead, Head.Read, mailbox.Value, (long)folder.Value);
 
     /// <summary>
     /// The rows usually arrive in order. ORDER BY could make PostgreSQL read and sort a large folder before it sends
@@ -196,9 +185,9 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         return messages;
     }
 
-    /// <summary>Call it after reading the messages. A keyword gets its name before any message uses it.</summary>
-    private static async ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
-        await session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value).ConfigureAwait(false);
+    /// <summary>Run it after the messages' lookup. A keyword gets its name before any message uses it.</summary>
+    private static SqlLookup<string> KeywordsOf(MailboxId mailbox) =>
+        new(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value);
 
     internal static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
         new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
@@ -219,5 +208,17 @@ internal sealed class FolderStore(ISqlEngine engine) : IFolderStore
         MoreKeywords = row.IsNull(10) ? null : row.Text(10),
     };
 
-    private readonly record struct Head(UidValidity Validity, Uid Next, ModSeq Highest, long Floor);
+    private readonly record struct Head(UidValidity Validity, Uid Next, ModSeq Highest, long Floor)
+    {
+        public static Head Read(ISqlRow row) => new(
+            new UidValidity((uint)row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
+            row.Number(3));
+
+        /// <summary>Leaves out the messages that arrived after these counters were read.</summary>
+        public ImmutableArray<FolderMessage> Known(ImmutableArray<FolderMessage> messages)
+        {
+            var next = Next.Value;
+            return messages.RemoveAll(message => message.Uid.Value >= next);
+        }
+    }
 }

@@ -33,6 +33,15 @@ internal interface ISqlSession
 
     ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values);
 
+    /// <summary>Runs the lookups in order. PostgreSQL gets them in one round trip, and plans each only once.</summary>
+    async ValueTask LookUpAsync(params SqlLookup[] lookups)
+    {
+        foreach (var lookup in lookups)
+        {
+            await lookup.RunAsync(this).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Inserts many rows. PostgreSQL gets them as arrays in a single statement.</summary>
     /// <param name="onConflict">An ON CONFLICT clause, if the rows may exist.</param>
     ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "");
@@ -40,6 +49,15 @@ internal interface ISqlSession
 
 internal static class SqlSessionExtensions
 {
+    /// <summary>Runs one <see cref="SqlLookup"/>.</summary>
+    public static async ValueTask<ImmutableArray<T>> LookUpAsync<T>(
+        this ISqlSession session, string sql, Func<ISqlRow, T> read, params object?[] values)
+    {
+        var lookup = new SqlLookup<T>(sql, read, values);
+        await session.LookUpAsync(lookup).ConfigureAwait(false);
+        return lookup.Rows;
+    }
+
     /// <summary>Returns the first row, or null if there is none.</summary>
     public static async ValueTask<T?> FindAsync<T>(
         this ISqlSession session, string sql, Func<ISqlRow, T> read, params object?[] values)

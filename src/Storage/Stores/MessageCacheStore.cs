@@ -33,7 +33,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
 
         object[] values = [(long)kind, .. Padded(bodies, IMessageCache.ReadMost).Select(static body => body.Value)];
         return engine.ReadAsync(
-            session => session.ListAsync(
+            session => session.LookUpAsync(
                 s_read, row => new CachedOctets(new BodyId(row.Number(0)), kind, row.Octets(1)), values),
             cancellationToken);
     }

@@ -11,7 +11,7 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore, IUpcomi
     public ValueTask<ImmutableArray<QueueDue>> ListQueuesAsync(
         QueueKey? after, int limit, CancellationToken cancellationToken) =>
         limit < 1 ? new([]) : engine.ReadAsync(
-            session => session.ListAsync(
+            session => session.LookUpAsync(
                 OutboundSql.ListQueues, Queue,
                 after?.Shard ?? -1L, after?.Domain ?? "", after?.Tenant.Value + 1 ?? 0, (long)limit),
             cancellationToken);

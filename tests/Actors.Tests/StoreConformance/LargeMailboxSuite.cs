@@ -99,10 +99,17 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
 
         var large = await FillAsync("alice", Messages, folders: 1000);
         var small = await FillAsync("bob", 4, folders: 1);
+
+        // A seek at the end of an index skips the rest of the statement, so both mailboxes need a row to find.
+        var body = Store.Body("text");
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(
+            body, StoreSteps.Message(large, Messages + 1, body) with { Folder = Second },
+            StoreSteps.Message(small, Messages + 1, body) with { Folder = Second }));
         (string Sql, object[] Values)[] statements =
         [
             (MailboxSql.CountInbox, []), (MailboxSql.ListInbox, [3L]), (UnfinishedCopySql.Find, []),
-            (FolderStore.FindFolder, ["INBOX"]), (FolderStore.ListMessages, [(long)Second.Value, 0L, 9999L]),
+            (FolderStore.FindFolder, ["INBOX"]), (FolderStore.ListMessages, [(long)Second.Value, 0L]),
+            (FolderStore.ListChanges, [(long)FolderId.Inbox.Value, 1L << 31, 1L << 40]),
         ];
         foreach (var (sql, values) in statements)
         {
