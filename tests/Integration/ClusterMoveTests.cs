@@ -56,6 +56,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         Mbsync mbsync = new(_workplace.File("mbsync"), old[1].Endpoint("imaps"), CertificateOf(old.Settings(1)), Users);
         mbsync.Add("Work", "filed");
         mbsync.Run();
+        old[1].Admin("share", "add", Node.User(Users), Node.User(1), "--folder", "Work", "--rights", "lri");
 
         manual.Run(old[1], "export tenant");
         manual.Run(node, "import export");
@@ -104,6 +105,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         Assert.All(cached, file => Assert.True(File.Exists(file), file));
         Assert.Equal(["before", "between", "late", "own"], mbsync.Subjects("INBOX"));
         Assert.Equal(["filed"], mbsync.Subjects("Work"));
+        Assert.Matches("Work.*lri", node.Admin("share", "list", Node.User(1), "--received"));
         old[1].Admin("move", "cancel", "example.test");
         Assert.True(Enumerable.Range(1, Users).Sum(user => CompareIds(old[1], node, user, late)) > Users);
     }
