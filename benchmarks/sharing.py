@@ -9,6 +9,7 @@ The servers run one after the other on core 0, and the client on core 1.
 import argparse
 import contextlib
 import importlib
+import itertools
 import os
 import shutil
 import socket
@@ -30,17 +31,15 @@ imap: Any = importlib.import_module("imap")
 tables: Any = importlib.import_module("tables")
 
 OWNERS, FOLDERS_EACH, MEMBERS = range(61, 86), 20, range(1, 51)
-READER, WRITER, SHARED = 60, 59, 58
-LISTINGS, MESSAGES = 300, 20
-LISTING_WARM_UP, IDLING_WARM_UP = 15, 45  # seconds; .NET optimizes code only after hundreds of calls
-SUBSCRIPTION_LIFETIME = 60  # seconds for which a node is still notified after its last session has left a mailbox
+READER, WRITER, SHARED, UNWATCHED = 60, 59, 58, 57
+LISTINGS, MESSAGES = 300, 30
+LISTING_WARM_UP, IDLING_WARM_UP = 15, 30  # seconds; .NET optimizes code only after hundreds of calls
 MESSAGE_INTERVAL = 0.6  # seconds; Dovecot tells idling clients at most twice a second
 MESSAGE = b"From: a@elsewhere.test\r\nSubject: order\r\n\r\n" + b"Please send it soon.\r\n" * 100
-INBOX = f'"Other Users/{address(SHARED)}/INBOX"'
-LIST, TOLD, FETCHED, ALONE, QUIET = (
-    "LIST with 500 shared folders", "A message arrives, and 50 idling members are told",
-    "The same, and each fetches its envelope", "A message arrives, and no member is connected",
-    "The same time without a message or a member")
+LIST, MEMBERS_ADD, TOLD, FETCHED, ALONE, QUIET = (
+    "LIST with 500 shared folders", "What 50 idling members add to a message",
+    "0.6 s in which a message arrives and the members are told", "The same, and each fetches its envelope",
+    "0.6 s with a message for a mailbox that nobody has open", "0.6 s without a message")
 ACL_SETTINGS = """
 mail_plugins = acl
 mail_shared_explicit_inbox = yes
@@ -123,9 +122,10 @@ def mailcluster(program: str, nodes: int) -> Iterator[Host]:
         pids += [stack.enter_context(day_hosts.node(program, state, number, settings)) for number in range(nodes)]
 
         def add_members() -> None:
-            run(program, "shared-mailbox", "convert", address(SHARED), "--yes", *configuration)
             run(program, "group", "add", "team", *map(address, [*MEMBERS, WRITER]), *configuration)
-            run(program, "shared-mailbox", "add-member", address(SHARED), "$team", "--rights", "write", *configuration)
+            for owner in map(address, (SHARED, UNWATCHED)):
+                run(program, "shared-mailbox", "convert", owner, "--yes", *configuration)
+                run(program, "shared-mailbox", "add-member", owner, "$team", "--rights", "write", *configuration)
 
         yield Host([143 + number * PORT_OFFSET for number in range(nodes)], pids, add_members,
                    lambda *words: run(program, *words, *configuration))
@@ -140,9 +140,10 @@ def dovecot() -> Iterator[Host]:
                        "USERS": str(USERS), "CGROUP": "mailbench-sharing"}
 
         def add_members() -> None:
-            with contextlib.closing(Session(143, SHARED)) as owner:
-                for member in [*MEMBERS, WRITER]:
-                    owner.ask(f"SETACL INBOX {address(member)} lrswipkxte")
+            for user in SHARED, UNWATCHED:
+                with contextlib.closing(Session(143, user)) as owner:
+                    for member in [*MEMBERS, WRITER]:
+                        owner.ask(f"SETACL INBOX {address(member)} lrswipkxte")
 
         try:
             subprocess.run([scripts / "up.sh"], env=environment, stdout=subprocess.DEVNULL, check=True)
@@ -165,20 +166,29 @@ def cpu_seconds(host: Host) -> float:
     return total
 
 
+def compiler_seconds(host: Host) -> dict[Path, float]:
+    """Returns the CPU time of each thread on which .NET optimizes code. Such a thread exits after four idle seconds."""
+    seconds = {}
+    for pid in host.pids:
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(OSError):
+                if (thread / "comm").read_text().startswith(".NET Tiered"):
+                    seconds[thread] = int((thread / "schedstat").read_text().split()[0]) / 1e9
+    return seconds
+
+
+def milliseconds(host: Host, work: Callable[[], None]) -> float:
+    """Leaves out the optimizing compiler, which works in bursts for many minutes after a start, and then stops."""
+    before, compiled = cpu_seconds(host), compiler_seconds(host)
+    work()
+    total = cpu_seconds(host) - before
+    return 1000 * (total - sum(now - compiled.get(thread, 0) for thread, now in compiler_seconds(host).items()))
+
+
 def warm_up(seconds: float, work: Callable[[], None]) -> None:
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         work()
-
-
-def milliseconds_each(host: Host, count: int, work: Callable[[], None], runs: int) -> float:
-    costs = []
-    for _ in range(runs):
-        before = cpu_seconds(host)
-        for _ in range(count):
-            work()
-        costs.append((cpu_seconds(host) - before) * 1000 / count)
-    return statistics.median(costs)
 
 
 def measure_listing(host: Host, runs: int) -> float:
@@ -193,40 +203,57 @@ def measure_listing(host: Host, runs: int) -> float:
             if found != len(OWNERS) * FOLDERS_EACH:
                 raise SystemExit(f"LIST showed {found} shared folders.")
 
+        def listings() -> None:
+            for _ in range(LISTINGS):
+                listing()
+
         warm_up(LISTING_WARM_UP, listing)
-        return milliseconds_each(host, LISTINGS, listing, runs)
+        return statistics.median(milliseconds(host, listings) / LISTINGS for _ in range(runs))
+
+
+def inbox_of(owner: int) -> str:
+    return f'"Other Users/{address(owner)}/INBOX"'
 
 
 def measure_idling(host: Host, runs: int) -> dict[str, float]:
+    """The kinds of interval take turns, so that a change in the background work affects all of them alike."""
     host.add_members()
-    writer = Session(host.ports[0], WRITER)
+    writers = [Session(port, WRITER) for port in host.ports]
     members = [Session(host.ports[user % len(host.ports)], user) for user in MEMBERS]
     for member in members:
-        member.ask(f"SELECT {INBOX}")
+        member.ask(f"SELECT {inbox_of(SHARED)}")
         member.idle()
 
-    def arrive(fetches: bool, interval: float = MESSAGE_INTERVAL) -> None:
-        started = time.monotonic()
-        writer.ask(f"APPEND {INBOX} {{{len(MESSAGE)}+}}\r\n", MESSAGE)
-        for member in members:
+    def play(work: str, writer: Session) -> None:
+        if work != QUIET:
+            writer.ask(f"APPEND {inbox_of(UNWATCHED if work == ALONE else SHARED)} {{{len(MESSAGE)}+}}\r\n", MESSAGE)
+        for member in members if work in (TOLD, FETCHED) else ():
             number = member.read_until(b" EXISTS")[-1].split()[1].decode()
-            if fetches:
+            if work == FETCHED:
                 member.send("DONE")
                 member.read_until(b"t OK")
                 member.ask(f"FETCH {number} (UID FLAGS ENVELOPE)")
                 member.idle()
-        time.sleep(max(0, started + interval - time.monotonic()))
 
-    warm_up(IDLING_WARM_UP, lambda: arrive(fetches=True, interval=0))
-    costs = {FETCHED: milliseconds_each(host, MESSAGES, lambda: arrive(fetches=True), runs),
-             TOLD: milliseconds_each(host, MESSAGES, lambda: arrive(fetches=False), runs)}
-    while members:
-        members.pop().close()
-    pauses = round(SUBSCRIPTION_LIFETIME / MESSAGE_INTERVAL / runs) + 1
-    costs[QUIET] = milliseconds_each(host, pauses, lambda: time.sleep(MESSAGE_INTERVAL), runs)
-    costs[ALONE] = milliseconds_each(host, MESSAGES, lambda: arrive(fetches=False), runs)
-    writer.close()
-    return costs
+    def interval(work: str, writer: Session) -> float:
+        def play_and_wait() -> None:
+            end = time.monotonic() + MESSAGE_INTERVAL
+            play(work, writer)
+            time.sleep(max(0, end - time.monotonic()))
+
+        return milliseconds(host, play_and_wait)
+
+    writer = itertools.cycle(writers)
+    warm_up(IDLING_WARM_UP, lambda: play(FETCHED, next(writer)))
+    fetched = [interval(FETCHED, next(writer)) for _ in range(MESSAGES)]
+    warm_up(IDLING_WARM_UP, lambda: play(TOLD, next(writer)))
+    turns = [{work: interval(work, each) for work in (TOLD, ALONE, QUIET)}
+             for each in itertools.islice(writer, MESSAGES * runs)]
+    for session in members + writers:
+        session.close()
+    return {MEMBERS_ADD: statistics.median(turn[TOLD] - turn[ALONE] for turn in turns),
+            FETCHED: statistics.median(fetched),
+            **{work: statistics.median(turn[work] for turn in turns) for work in turns[0]}}
 
 
 def main() -> None:
@@ -252,11 +279,14 @@ def main() -> None:
 
 def report(costs: dict[str, dict[str, float]], runs: int, document: str | None) -> None:
     lines = ["| CPU ms | Dovecot | One node | Ratio | Three nodes and PostgreSQL | Ratio |", "|---" * 6 + "|"]
-    for work in LIST, TOLD, FETCHED, ALONE, QUIET:
+    for work in LIST, MEMBERS_ADD, TOLD, FETCHED, ALONE, QUIET:
         peer, *ours = (each[work] for each in costs.values())
         cells = [f"{cost:.3g} | {'' if work == QUIET else f'{peer / cost:.1f}×'}" for cost in ours]
         lines.append(f"| {work} | {peer:.3g} | {' | '.join(cells)} |")
-    tables.write(document, "sharing.py", [*lines, "", tables.caption(), f"Each figure is the median of {runs} runs."])
+    tables.write(document, "sharing.py", [
+        *lines, "", tables.caption(),
+        f"The figures are medians: of {runs} runs for LIST, {MESSAGES} intervals with fetches, and "
+        f"{MESSAGES * runs} of each other kind."])
 
 
 if __name__ == "__main__":
