@@ -47,6 +47,22 @@ public sealed class PostgresGrantTests() : StoreSuite(new PostgresEngine())
     }
 
     [Fact]
+    public async Task Rights_are_withdrawn_also_from_a_folder_that_an_import_has_not_created_yet()
+    {
+        var alice = await CreateFoldersAsync();
+        await ShareAsync(alice);
+        await Postgres.ExecuteAsync("UPDATE share SET name = 'a/later' WHERE name = 'a/b'");
+        var store = new SharedMailboxStore(Store.SqlEngine(), Time);
+
+        Assert.Equal(GrantOutcome.NotFound, await WithdrawAsync("a/renamed"));
+        Assert.Equal(GrantOutcome.Done, await WithdrawAsync("a/later"));
+        Assert.Empty(await SharedWithBobAsync());
+
+        Task<GrantOutcome> WithdrawAsync(string name) =>
+            store.SetRightsAsync(alice, [Folders[0], SharedPart.Folder(name)], Bob, AccessRights.None, Token);
+    }
+
+    [Fact]
     public async Task Changes_of_rights_that_wait_for_each_other_leave_the_connections_to_reads()
     {
         var alice = (await CreateFoldersAsync()).Id.Mailbox;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
@@ -14,8 +15,7 @@ internal static class GrantWrites
 {
     private const string OfParts = "mailbox = $1 AND kind = $2 AND name = ANY ($3)";
 
-    private const string LockFolders =
-        "SELECT name FROM folder WHERE mailbox = $1 AND name = ANY ($2) AND name <> '' FOR UPDATE";
+    private const string FindFolders = "SELECT name FROM folder WHERE mailbox = $1 AND name = ANY ($2) AND name <> ''";
 
     /// <summary>Changes all of the grants or none. The transaction must be a change of the directory.</summary>
     /// <param name="parts">One part, or several folders that <see cref="TryLockFoldersAsync"/> has locked.</param>
@@ -34,17 +34,21 @@ internal static class GrantWrites
             return GrantOutcome.IsOwner;
         }
 
-        if (!await LockAsync(session, owner.Id.Mailbox, parts[0], change).ConfigureAwait(false))
-        {
-            return GrantOutcome.NotFound;
-        }
-
         var (mailbox, kind) = (owner.Id.Value, (long)parts[0].Kind);
         string[] names = [.. parts.Select(static part => part.Name)];
+        var missing = names.Except(
+            await LockAsync(session, owner.Id.Mailbox, parts[0].Kind, names, change).ConfigureAwait(false));
         var old = (await session.ListAsync(
             $"SELECT name, rights FROM share WHERE {OfParts} AND grantee = $4",
             static row => (row.Text(0), (AccessRights)row.Number(1)), mailbox, kind, names, grantee.Value)
             .ConfigureAwait(false)).ToDictionary();
+
+        // A grant that came before its folder can be reduced. If there is none, a rename may just have moved it.
+        if (missing.Any(name => change.Added != AccessRights.None || !old.ContainsKey(name)))
+        {
+            return GrantOutcome.NotFound;
+        }
+
         var kept = Array.FindAll(names, name => change.Of(old.GetValueOrDefault(name)) != AccessRights.None);
         if (Array.FindAll(kept, name => !old.ContainsKey(name)) is [_, ..] added
             && await CheckNewAsync(session, mailbox, kind, added, grantee).ConfigureAwait(false) is { } refused)
@@ -80,27 +84,32 @@ internal static class GrantWrites
             .ConfigureAwait(false) is not null;
 
     /// <summary>
-    /// Locks the folders without waiting. Commits of mail lock folders in any order, so waiting for one while holding
-    /// another could deadlock. Returns a folder that is busy or does not exist, or null if all are locked.
+    /// Locks those of the folders that exist, without waiting. Commits of mail lock folders in any order, so waiting
+    /// for one while holding another could deadlock. Returns a folder that is busy, or null if all are locked.
     /// </summary>
     public static async ValueTask<string?> TryLockFoldersAsync(ISqlSession session, MailboxId owner, string[] names) =>
-        names.Except(await session.ListAsync(
-            LockFolders + " SKIP LOCKED", static row => row.Text(0), owner.Value, names).ConfigureAwait(false))
+        (await FindFoldersAsync(session, owner, names, "").ConfigureAwait(false))
+            .Except(await FindFoldersAsync(session, owner, names, " FOR UPDATE SKIP LOCKED").ConfigureAwait(false))
             .FirstOrDefault();
 
-    /// <summary>Returns false if the part has to exist and does not.</summary>
-    private static async ValueTask<bool> LockAsync(
-        ISqlSession session, MailboxId owner, SharedPart part, RightsChange change) => part switch
+    private static ValueTask<ImmutableArray<string>> FindFoldersAsync(
+        ISqlSession session, MailboxId owner, string[] names, string locking) =>
+        session.ListAsync(FindFolders + locking, static row => row.Text(0), owner.Value, names);
+
+    /// <summary>Returns the names of the parts that exist or do not have to.</summary>
+    private static async ValueTask<IEnumerable<string>> LockAsync(
+        ISqlSession session, MailboxId owner, ShareKind kind, string[] names, RightsChange change) => kind switch
         {
-            { Kind: ShareKind.Folder } => await LockFolderAsync(session, owner, part.Name).ConfigureAwait(false),
+            ShareKind.Folder => await FindFoldersAsync(session, owner, names, " FOR UPDATE").ConfigureAwait(false),
 
             // The default calendar and address book have no row until the owner's first write.
-            { Kind: ShareKind.Calendar or ShareKind.AddressBook, Name: not Collection.DefaultName } =>
-                change.Added == AccessRights.None || await session.NumberAsync(
-                    "SELECT id FROM collection WHERE mailbox = $1 AND kind = $2 AND name = $3 FOR UPDATE", owner.Value,
-                    (long)(part.Kind == ShareKind.Calendar ? CollectionKind.Calendar : CollectionKind.AddressBook),
-                    part.Name).ConfigureAwait(false) is not null,
-            _ => true,
+            ShareKind.Calendar or ShareKind.AddressBook
+                when names[0] != Collection.DefaultName && change.Added != AccessRights.None => await session.ListAsync(
+                    "SELECT name FROM collection WHERE mailbox = $1 AND kind = $2 AND name = $3 FOR UPDATE",
+                    static row => row.Text(0), owner.Value,
+                    (long)(kind == ShareKind.Calendar ? CollectionKind.Calendar : CollectionKind.AddressBook),
+                    names[0]).ConfigureAwait(false),
+            _ => names,
         };
 
     /// <summary>Returns null if the grantee may get a new grant on each of these parts.</summary>

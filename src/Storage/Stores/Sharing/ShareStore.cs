@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sharing;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
 

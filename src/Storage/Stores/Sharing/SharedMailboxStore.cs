@@ -101,18 +101,19 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
         // Returns null if a folder is busy. The next attempt waits for that folder before it locks any other.
         async ValueTask<GrantOutcome?> TryAsync(ISqlSession session)
         {
-            if ((await session.FindAccountAsync(owner.Id).ConfigureAwait(false))?.Tenant != owner.Tenant
-                || (names.Length > 1
-                    && !await GrantWrites.LockFolderAsync(session, mailbox, awaited).ConfigureAwait(false)))
+            if ((await session.FindAccountAsync(owner.Id).ConfigureAwait(false))?.Tenant != owner.Tenant)
             {
                 return GrantOutcome.NotFound;
             }
 
-            if (names.Length > 1
-                && await GrantWrites.TryLockFoldersAsync(session, mailbox, names).ConfigureAwait(false) is { } busy)
+            if (names.Length > 1)
             {
-                awaited = busy;
-                return null;
+                _ = await GrantWrites.LockFolderAsync(session, mailbox, awaited).ConfigureAwait(false);
+                if (await GrantWrites.TryLockFoldersAsync(session, mailbox, names).ConfigureAwait(false) is { } busy)
+                {
+                    awaited = busy;
+                    return null;
+                }
             }
 
             return await GrantWrites.ChangeAsync(session, owner, parts, identifier, RightsChange.To(rights))
