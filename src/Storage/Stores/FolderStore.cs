@@ -22,7 +22,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < "
         + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = $2)";
 
-    /// <summary>Adds the messages up to the UID $3 that have changed since the MODSEQ $4.</summary>
+    /// <summary>Lists the messages above the UID $3, and the others that have changed since the MODSEQ $4.</summary>
     internal const string ListChanges =
         $"{ListMessages} UNION ALL {Message}WHERE mailbox = $1 AND changed > $4 AND uid <= $3 AND folder = $2";
 
