@@ -216,7 +216,7 @@ def inbox_of(owner: int) -> str:
 
 
 def measure_idling(host: Host, runs: int) -> dict[str, float]:
-    """The kinds of interval take turns, so that a change in the background work affects all of them alike."""
+    """Messages with and without members take turns, so that a change in the background work affects both alike."""
     host.add_members()
     writers = [Session(port, WRITER) for port in host.ports]
     members = [Session(host.ports[user % len(host.ports)], user) for user in MEMBERS]
@@ -243,17 +243,21 @@ def measure_idling(host: Host, runs: int) -> dict[str, float]:
 
         return milliseconds(host, play_and_wait)
 
+    def turn(writer: Session) -> dict[str, float]:
+        told = interval(TOLD, writer)
+        time.sleep(MESSAGE_INTERVAL)  # Dovecot is still at work after it has told the members
+        return {TOLD: told, ALONE: interval(ALONE, writer), QUIET: interval(QUIET, writer)}
+
     writer = itertools.cycle(writers)
     warm_up(IDLING_WARM_UP, lambda: play(FETCHED, next(writer)))
     fetched = [interval(FETCHED, next(writer)) for _ in range(MESSAGES)]
     warm_up(IDLING_WARM_UP, lambda: play(TOLD, next(writer)))
-    turns = [{work: interval(work, each) for work in (TOLD, ALONE, QUIET)}
-             for each in itertools.islice(writer, MESSAGES * runs)]
+    turns = [turn(next(writer)) for _ in range(MESSAGES * runs)]
     for session in members + writers:
         session.close()
-    return {MEMBERS_ADD: statistics.median(turn[TOLD] - turn[ALONE] for turn in turns),
+    return {MEMBERS_ADD: statistics.median(costs[TOLD] - costs[ALONE] for costs in turns),
             FETCHED: statistics.median(fetched),
-            **{work: statistics.median(turn[work] for turn in turns) for work in turns[0]}}
+            **{work: statistics.median(costs[work] for costs in turns) for work in turns[0]}}
 
 
 def main() -> None:
@@ -281,12 +285,12 @@ def report(costs: dict[str, dict[str, float]], runs: int, document: str | None) 
     lines = ["| CPU ms | Dovecot | One node | Ratio | Three nodes and PostgreSQL | Ratio |", "|---" * 6 + "|"]
     for work in LIST, MEMBERS_ADD, TOLD, FETCHED, ALONE, QUIET:
         peer, *ours = (each[work] for each in costs.values())
-        cells = [f"{cost:.3g} | {'' if work == QUIET else f'{peer / cost:.1f}×'}" for cost in ours]
+        cells = [f"{cost:.3g} | {'' if work == QUIET or cost <= 0 else f'{peer / cost:.1f}×'}" for cost in ours]
         lines.append(f"| {work} | {peer:.3g} | {' | '.join(cells)} |")
     tables.write(document, "sharing.py", [
         *lines, "", tables.caption(),
         f"The figures are medians: of {runs} runs for LIST, {MESSAGES} intervals with fetches, and "
-        f"{MESSAGES * runs} of each other kind."])
+        f"{MESSAGES * runs} of each other kind.", "They leave out .NET's optimizing compiler."])
 
 
 if __name__ == "__main__":
