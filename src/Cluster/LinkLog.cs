@@ -30,4 +30,7 @@ internal static partial class LinkLog
 
     [LoggerMessage(3107, LogLevel.Error, "{Problem} Cluster links keep using the previous certificate")]
     public static partial void CertificateBroken(ILogger log, string problem);
+
+    [LoggerMessage(3108, LogLevel.Debug, "Node {Node} does not answer; connecting to it again")]
+    public static partial void Unanswered(ILogger log, int node);
 }

@@ -10,6 +10,12 @@ internal sealed record LinkOptions
     public TimeSpan HelloInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
+    /// How long a new peer may leave introductions unanswered before the connections are closed. It is twice the time
+    /// limit of Akka's handshake, so that a failed handshake is reported as such.
+    /// </summary>
+    public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
     /// Each kind of failure is logged as a warning at most once in this interval, otherwise at Debug.
     /// </summary>
     public TimeSpan WarningInterval { get; init; } = TimeSpan.FromMinutes(1);
@@ -26,6 +32,7 @@ internal sealed record LinkOptions
     public static LinkOptions For(TimeSpan lease) => new()
     {
         HelloInterval = Min(lease / 10, TimeSpan.FromSeconds(1)),
+        AnswerTimeout = Min(lease, TimeSpan.FromSeconds(10)) * 2,
     };
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;

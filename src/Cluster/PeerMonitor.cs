@@ -68,7 +68,7 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
                 Expect(others);
                 break;
             case Signal.Introduce:
-                _peers.Values.Where(static peer => !peer.IsUp).ToList().ForEach(Introduce);
+                _peers.Values.Where(static peer => !peer.IsUp).ToList().ForEach(IntroduceAgain);
                 break;
             case Signal.Leave:
                 _peers.Values.ToList().ForEach(peer => Drop(peer, Verdict.Leaving, LinkEnd.Leaving));
@@ -128,6 +128,26 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
         peer.Down(end);
     }
 
+    /// <summary>
+    /// Closes the connections to a new peer if they give neither an answer nor an error. Akka.Remote 1.5 can lose track
+    /// of an attempt to connect to an address that it has quarantined before, and then never reads the inbound
+    /// connection that it has put aside for that attempt. Heartbeats keep the connection open.
+    /// </summary>
+    private void IntroduceAgain(PeerState peer)
+    {
+        peer.Unanswered += around.Options.HelloInterval;
+        if (peer is { WasUp: false, Address: { } address } && peer.Unanswered >= around.Options.AnswerTimeout)
+        {
+            peer.Unanswered = TimeSpan.Zero;
+            LinkLog.Unanswered(around.Log, peer.Row.Id.Value);
+
+            // Without a UID, Akka only closes the connections and allows new ones after a short pause.
+            ((IRemoteActorRefProvider)((ExtendedActorSystem)Context.System).Provider).Quarantine(address, uid: null);
+        }
+
+        Introduce(peer);
+    }
+
     private void Introduce(PeerState peer)
     {
         if (peer.Address is null)
@@ -164,6 +184,7 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
 
     private void OnAnswer(PeerState peer, IntroductionAnswer answer)
     {
+        peer.Unanswered = TimeSpan.Zero;
         if (answer.Verdict == Verdict.Accepted)
         {
             if (!peer.IsUp)
@@ -185,6 +206,7 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
 
     private void OnDialFailed(PeerState peer, Exception cause)
     {
+        peer.Unanswered = TimeSpan.Zero;
         if (peer.IsUp)
         {
             Lose(peer);
