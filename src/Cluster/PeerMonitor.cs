@@ -129,14 +129,18 @@ internal sealed class PeerMonitor(NodeIdentity self, EntityRelay relay, LinkDepe
     }
 
     /// <summary>
-    /// Closes the connections to a new peer if they give neither an answer nor an error. Akka.Remote 1.5 can lose track
-    /// of an attempt to connect to an address that it has quarantined before, and then never reads the inbound
-    /// connection that it has put aside for that attempt. Heartbeats keep the connection open.
+    /// Closes the connections to a peer if they give neither an answer nor an error. Akka.Remote 1.5 can lose track of
+    /// an attempt to connect to an address that it has quarantined before, and then never reads the inbound connection
+    /// that it has put aside for that attempt. Heartbeats keep it open, and only the node that opened it can close it.
     /// </summary>
+    /// <remarks>
+    /// A member of the Akka cluster is left to the failure detector, because closing would lose its system messages.
+    /// </remarks>
     private void IntroduceAgain(PeerState peer)
     {
         peer.Unanswered += around.Options.HelloInterval;
-        if (peer is { WasUp: false, Address: { } address } && peer.Unanswered >= around.Options.AnswerTimeout)
+        if (peer.Unanswered >= around.Options.AnswerTimeout && peer.Address is { } address
+            && !Akka.Cluster.Cluster.Get(Context.System).State.Members.Any(member => member.Address == address))
         {
             peer.Unanswered = TimeSpan.Zero;
             LinkLog.Unanswered(around.Log, peer.Row.Id.Value);

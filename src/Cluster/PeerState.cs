@@ -11,6 +11,7 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
     private readonly LinkError _error = new(around);
     private DateTimeOffset? _upSince;
     private int _wireVersion;
+    private bool _wasUp;
     private bool _hasDropped;
 
     public NodeRow Row { get; set; } = row;
@@ -18,8 +19,6 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
     public Address? Address => address;
 
     public bool IsUp => _upSince is not null;
-
-    public bool WasUp { get; private set; }
 
     /// <summary>How long introductions have got neither an answer nor an error.</summary>
     public TimeSpan Unanswered { get; set; }
@@ -30,8 +29,8 @@ internal sealed class PeerState(NodeRow row, Address? address, EntityRelay relay
     public void Up(int wireVersion)
     {
         (_upSince, _wireVersion, _hasDropped) = (around.Time.GetUtcNow(), wireVersion, false);
-        around.Metrics.Up(isAgain: WasUp);
-        WasUp = true;
+        around.Metrics.Up(isAgain: _wasUp);
+        _wasUp = true;
         _error.Over();
         LinkLog.Up(around.Log, Row.Id.Value, Row.Name, Row.Incarnation.Value, wireVersion, Row.Version);
         Publish();
