@@ -11,7 +11,7 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyStore
 {
-    /// <summary>"+ 0" keeps the plan off the index of bodies, where one message may have thousands of copies.</summary>
+    /// <summary>"+ 0" avoids the index on message.body, where one body may have thousands of messages.</summary>
     private const string HeadOfMessage =
         "SELECT b.octets, octet_length(b.head), b.chunks, substr(b.head, 1, $4) FROM message m "
         + "JOIN body b ON b.id = $3 WHERE m.mailbox = $1 AND m.number = $2 AND m.body + 0 = $3";

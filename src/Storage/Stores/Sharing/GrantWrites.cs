@@ -17,6 +17,8 @@ internal static class GrantWrites
 
     private const string FindFolders = "SELECT name FROM folder WHERE mailbox = $1 AND name = ANY ($2) AND name <> ''";
 
+    private const string WithoutWaiting = " FOR UPDATE SKIP LOCKED";
+
     /// <summary>Changes all of the grants or none. The transaction must be a change of the directory.</summary>
     /// <param name="parts">One part, or several folders that <see cref="TryLockFoldersAsync"/> has locked.</param>
     public static async ValueTask<GrantOutcome> ChangeAsync(
@@ -43,7 +45,7 @@ internal static class GrantWrites
             static row => (row.Text(0), (AccessRights)row.Number(1)), mailbox, kind, names, grantee.Value)
             .ConfigureAwait(false)).ToDictionary();
 
-        // A grant that came before its folder can be reduced. If there is none, a rename may just have moved it.
+        // A grant that came before its folder can be removed. If there is none, a rename may just have moved it.
         if (missing.Any(name => change.Added != AccessRights.None || !old.ContainsKey(name)))
         {
             return GrantOutcome.NotFound;
@@ -89,7 +91,7 @@ internal static class GrantWrites
     /// </summary>
     public static async ValueTask<string?> TryLockFoldersAsync(ISqlSession session, MailboxId owner, string[] names) =>
         (await FindFoldersAsync(session, owner, names, "").ConfigureAwait(false))
-            .Except(await FindFoldersAsync(session, owner, names, " FOR UPDATE SKIP LOCKED").ConfigureAwait(false))
+            .Except(await FindFoldersAsync(session, owner, names, WithoutWaiting).ConfigureAwait(false))
             .FirstOrDefault();
 
     private static ValueTask<ImmutableArray<string>> FindFoldersAsync(
@@ -100,7 +102,8 @@ internal static class GrantWrites
     private static async ValueTask<IEnumerable<string>> LockAsync(
         ISqlSession session, MailboxId owner, ShareKind kind, string[] names, RightsChange change) => kind switch
         {
-            ShareKind.Folder => await FindFoldersAsync(session, owner, names, " FOR UPDATE").ConfigureAwait(false),
+            ShareKind.Folder => await FindFoldersAsync(
+                session, owner, names, names.Length > 1 ? WithoutWaiting : " FOR UPDATE").ConfigureAwait(false),
 
             // The default calendar and address book have no row until the owner's first write.
             ShareKind.Calendar or ShareKind.AddressBook
