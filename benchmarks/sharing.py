@@ -11,6 +11,7 @@ import contextlib
 import importlib
 import itertools
 import os
+import random
 import shutil
 import socket
 import statistics
@@ -245,7 +246,9 @@ def measure_idling(host: Host, runs: int) -> dict[str, float]:
 
     def turn(writer: Session) -> dict[str, float]:
         told = interval(TOLD, writer)
-        time.sleep(MESSAGE_INTERVAL)  # Dovecot is still at work after it has told the members
+        # Dovecot is still at work after it has told the members. A fixed pause could stay in step with a cluster's
+        # timers, so that one kind of interval would always get more heartbeats.
+        time.sleep(MESSAGE_INTERVAL + random.random())
         return {TOLD: told, ALONE: interval(ALONE, writer), QUIET: interval(QUIET, writer)}
 
     writer = itertools.cycle(writers)
