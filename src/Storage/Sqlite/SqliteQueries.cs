@@ -58,7 +58,7 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
     [GeneratedRegex(@"\$(?=\d)")]
     private static partial Regex ParameterMark();
 
-    [GeneratedRegex(@"= ANY \((\$\d+)\)")]
+    [GeneratedRegex(@"= ANY \((?:SELECT unnest\((?<1>\$\d+)\)|(?<1>\$\d+))\)")]
     private static partial Regex AnyOfArray();
 
     private static void Bind(Statement statement, int parameter, object? value)

@@ -13,7 +13,7 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
     /// </summary>
     private const string Folders =
         $"SELECT {FolderStore.FolderColumns}, f.mailbox FROM {VisibleFolder.Tables} "
-        + "WHERE f.mailbox = ANY ($1) AND (f.mailbox = ANY ($2) OR f.name = ANY ($3)) LIMIT $4";
+        + "WHERE f.mailbox = ANY ($1) AND (f.mailbox = ANY ($2) OR f.name = ANY (SELECT unnest($3))) LIMIT $4";
 
     /// <summary>The query also finds folders that only have the name of one that another owner shares.</summary>
     private const int RowsMax = 20 * ShareStore.ReceivedMax;
