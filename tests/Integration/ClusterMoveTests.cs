@@ -16,6 +16,8 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
     /// <summary>The load uses all users but the last, who has a mail client.</summary>
     private const int Users = 7;
 
+    private const string Team = "team@example.test";
+
     private const string Heading = "Move a tenant to another cluster";
 
     private const string Load = """
@@ -56,10 +58,11 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         Mbsync mbsync = new(_workplace.File("mbsync"), old[1].Endpoint("imaps"), CertificateOf(old.Settings(1)), Users);
         mbsync.Add("Work", "filed");
         mbsync.Run();
-        old[1].Admin("share", "add", Node.User(Users), Node.User(1), "--folder", "Work", "--rights", "lri");
+        Share(old[1]);
 
         manual.Run(old[1], "export tenant");
         manual.Run(node, "import export");
+        ChangeShares(old[1]);
         manual.Run(node, "relay set");
         manual.Run(old[1], "relay set");
         manual.Run(node, "relay trust");
@@ -94,7 +97,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
             _workplace.File("ledger"), new() { Pop3 = node.Pop3 }, TimeSpan.FromSeconds(30),
             TestContext.Current.CancellationToken);
         Assert.True(verdict.IsGreen, string.Join('\n', verdict.Findings.Select(finding => finding.Text)));
-        Assert.Equal(Users + 1, Closed().Count(report));
+        Assert.Equal(Users + 2, Closed().Count(report));
         Assert.All(Closed().Matches(report), match => Assert.InRange(
             double.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture), 0, 59));
 
@@ -105,9 +108,36 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         Assert.All(cached, file => Assert.True(File.Exists(file), file));
         Assert.Equal(["before", "between", "late", "own"], mbsync.Subjects("INBOX"));
         Assert.Equal(["filed"], mbsync.Subjects("Work"));
-        Assert.Matches("Work.*lri", node.Admin("share", "list", Node.User(1), "--received"));
         old[1].Admin("move", "cancel", "example.test");
+        AssertShares(old[1], node, report);
         Assert.True(Enumerable.Range(1, Users).Sum(user => CompareIds(old[1], node, user, late)) > Users);
+    }
+
+    private static void Share(Node old)
+    {
+        old.Admin("share", "add", Node.User(Users), Node.User(1), "--folder", "Work", "--rights", "lri");
+        old.Admin("share", "add", Node.User(Users), Node.User(1), "--folder", "INBOX");
+        old.Admin("shared-mailbox", "add", Team);
+        old.Admin("shared-mailbox", "add-member", Team, Node.User(1));
+    }
+
+    /// <summary>The new server has only the users of the export, so it cannot grant the last right.</summary>
+    private static void ChangeShares(Node old)
+    {
+        old.Admin("share", "remove", Node.User(Users), Node.User(1), "--folder", "INBOX");
+        old.Admin("share", "add", Node.User(Users), Node.User(1), "--calendar", "default", "--level", "busy");
+        old.Admin("shared-mailbox", "add-member", Team, Node.User(1), "--rights", "read,send");
+        old.Admin("user", "add", "new@example.test");
+        old.Admin("share", "add", Node.User(Users), "new@example.test", "--folder", "Work");
+    }
+
+    private static void AssertShares(Node old, Node node, string report)
+    {
+        string received = node.Admin("share", "list", Node.User(1), "--received", "--json");
+        Assert.Contains("\"lri\"", received, StringComparison.Ordinal);
+        Assert.Equal(old.Admin("share", "list", Node.User(1), "--received", "--json"), received);
+        Assert.Contains($"Share ended: INBOX with {Node.User(1)}", report, StringComparison.Ordinal);
+        Assert.Contains("new@example.test on Work were not carried over", report, StringComparison.Ordinal);
     }
 
     /// <summary>Asserts that the messages that a client can have seen on both servers kept their ids.</summary>

@@ -88,5 +88,6 @@ internal sealed class ClusterMoveSource(
             client, new(report.Mailbox), ScriptFiles.OfExport(mailbox.Scripts), isDryRun: false, cancellationToken));
         ImportCollectionCommand.Refuse(await ImportCollectionCommand.ImportExportedAsync(
             client, log, mailbox.Collections, report.Mailbox, withItems: true, cancellationToken));
+        await new ClusterShares(client, source, report).RunAsync(cancellationToken);
     }
 }
