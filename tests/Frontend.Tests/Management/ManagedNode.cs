@@ -156,8 +156,12 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
 
     public async Task<string> OkAsync(string line, params string[] more)
     {
+        var (cpu, pause) = (Environment.CpuUsage.TotalTime, GC.GetTotalPauseDuration());
         var run = await RunAsync(line, more);
-        Assert.True(run.Code == ExitCode.Done, $"{line}: {run.Error}");
+
+        // After a timeout, these figures tell a busy or paused process from a node that waits.
+        Assert.True(run.Code == ExitCode.Done, $"{line}: {run.Error}CPU {Environment.CpuUsage.TotalTime - cpu}, "
+            + $"GC {GC.GetTotalPauseDuration() - pause}, {ThreadPool.PendingWorkItemCount} work items waiting");
         return run.Output + run.Error;
     }
 
