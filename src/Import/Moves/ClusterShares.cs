@@ -6,7 +6,7 @@ namespace MailCluster.Import.Moves;
 
 /// <summary>
 /// Gives a mailbox the shares and members that it has at the old cluster, where they can change until the switch. A
-/// right that cannot be withdrawn fails the pass, and one that cannot be granted is a warning.
+/// grant whose user, group or folder is missing here is a warning. Any other error fails the pass.
 /// </summary>
 internal sealed class ClusterShares(AdminClient client, AdminClient source, ImportReport report)
 {
@@ -42,12 +42,16 @@ internal sealed class ClusterShares(AdminClient client, AdminClient source, Impo
     {
         var wanted = await ListSharesAsync(source, cancellationToken);
         var held = await ListSharesAsync(client, cancellationToken);
+        var kept = wanted.Select(static share => (share.Kind, share.Name, share.Grantee)).ToHashSet();
         foreach (var share in held.Except(wanted))
         {
             var query = new UrlQuery(_shares).Add("kind", share.Kind).Add("name", share.Name)
                 .Add("grantee", share.Grantee);
             await client.DeleteAsync(query.ToString(), cancellationToken);
-            report.Shares.Add(new(NameOf(share), share.Grantee, ""));
+            if (!kept.Contains((share.Kind, share.Name, share.Grantee)))
+            {
+                report.Shares.Add(new(NameOf(share), share.Grantee, ""));
+            }
         }
 
         foreach (var share in wanted.Except(held))
@@ -64,7 +68,7 @@ internal sealed class ClusterShares(AdminClient client, AdminClient source, Impo
     {
         var wanted = await ListMembersAsync(source, cancellationToken);
         var held = await ListMembersAsync(client, cancellationToken);
-        foreach (var member in held.Except(wanted))
+        foreach (var member in held.ExceptBy(wanted.Select(static one => one.Member), static one => one.Member))
         {
             await client.DeleteAsync(PathOf(member), cancellationToken);
             report.Shares.Add(new(WholeMailbox, member.Member, ""));
@@ -89,7 +93,7 @@ internal sealed class ClusterShares(AdminClient client, AdminClient source, Impo
             await request;
             report.Shares.Add(new(name, grantee, rights));
         }
-        catch (CommandException fault) when (fault is { MayPass: false, Code: ExitCode.Refused })
+        catch (CommandException fault) when (fault.IsNotFound)
         {
             report.Warn($"The rights of {grantee} on {name} were not carried over. {fault.Message}");
         }
