@@ -78,8 +78,8 @@ internal static class SharingReferences
 
     private static async ValueTask FindMembershipsAsync(AddressScan scan, ReferenceReport report)
     {
-        const string Names =
-            $"SELECT u.local_part || '@' || e.name || ' in ' || g.name FROM {GroupSql.Members} WHERE u.domain = $1 ";
+        const string Names = "SELECT u.local_part || '@' || e.name || ' in ' || g.name "
+            + $"FROM {GroupSql.Memberships} WHERE u.domain = $1 ";
         if (scan.Change.IsMove)
         {
             report.Add(

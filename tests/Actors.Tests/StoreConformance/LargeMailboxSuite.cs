@@ -3,6 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Sharing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -116,6 +117,26 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
             var limit = 2 * await Engine.CostAsync(sql, [small.Value, .. values]);
             Assert.True(await Engine.CostAsync(sql, [large.Value, .. values]) <= limit, sql);
         }
+    }
+
+    [Fact]
+    public async Task Listing_shares_and_groups_does_not_read_the_other_users_of_the_tenant()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.Directory.AddAccountsAsync(
+            "example.test",
+            [.. Enumerable.Range(0, 2000).Select(n => (FormattableString.Invariant($"user{n}"), (ScramKeys?)null))],
+            Token);
+        var tenant = (await Store.Directory.FindDomainAsync("example.test", Token))!.Tenant;
+        await new GroupStore(Store.SqlEngine()).AddAsync(tenant, new GroupEdit { Name = "Team" }, Token);
+        if (Engine is PostgresEngine postgres)
+        {
+            await postgres.ExecuteAsync("ANALYZE account, user_group, group_member");
+        }
+
+        Assert.InRange(await Engine.CostAsync(GroupStore.Groups, tenant.Value), 1, 200);
+        Assert.InRange(await Engine.CostAsync(ShareStore.Received, alice.Value), 1, 200);
+        Assert.InRange(await Engine.CostAsync(CollectionShareStore.Grants, alice.Value, 1L, 3L, 1L), 1, 200);
     }
 
     [Fact]

@@ -19,11 +19,11 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
 
     // $2 is the kind of collection, $3 the kind of grant, and $4 the id of the default collection. That collection has
     // no row until its owner's first write.
-    private const string Grants =
+    public const string Grants =
         "SELECT coalesce(c.id, $4), c.kind, c.name, c.version, c.floor, c.items, c.octets, c.tombstones, c.properties, "
         + $"s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerIsAvailable}, s.kind, s.name, s.rights, s.grantee, "
         + "o.display_name, coalesce(w.is_hidden, 0), coalesce(w.properties, '') "
-        + $"FROM {ShareSql.WithOwner} "
+        + $"FROM {ShareSql.GrantsThenOwners} "
         + "LEFT JOIN collection c ON c.mailbox = s.mailbox AND c.kind = $2 AND (s.kind = 1 OR c.name = s.name) "
         + "LEFT JOIN collection_view w ON w.account = $1 AND w.mailbox = s.mailbox "
         + $"AND w.collection = coalesce(c.id, $4) WHERE {ShareSql.CountsForReader} AND s.kind IN (1, $3) "

@@ -14,9 +14,15 @@ namespace MailCluster.Storage.Stores.Sharing;
 internal static class GroupSql
 {
     /// <summary>The members "u" of the group "g", with their domains "e". A removed user has no domain.</summary>
-    public const string Members =
-        "group_member m JOIN user_group g ON g.id = m.user_group JOIN account u ON u.id = m.account "
-        + "AND u.tenant = g.tenant JOIN domain e ON e.id = u.domain";
+    /// <remarks>Without CROSS JOIN, SQLite may visit every user of the tenant.</remarks>
+    public const string Members = "group_member m CROSS JOIN account u " + GroupAndDomain;
+
+    /// <summary>Like <see cref="Members"/>, for a query that selects users instead of a group.</summary>
+    public const string Memberships = "account u CROSS JOIN group_member m " + GroupAndDomain;
+
+    private const string GroupAndDomain =
+        "JOIN user_group g ON g.id = m.user_group AND u.id = m.account AND u.tenant = g.tenant "
+        + "JOIN domain e ON e.id = u.domain";
 
     /// <summary>The id has 52 bits, so that <see cref="Grantee.OfGroup"/> cannot overflow.</summary>
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 12) + 1;

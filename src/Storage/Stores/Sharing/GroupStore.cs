@@ -16,7 +16,7 @@ internal sealed class GroupStore(ISqlEngine engine)
     /// <summary>The most members of a local group that has an address. An alias has no more targets.</summary>
     public const int RecipientsMax = 1000;
 
-    private const string Groups =
+    public const string Groups =
         "SELECT x.id, x.tenant, x.name, x.writers, x.directory_key, "
         + $"(SELECT count(*) FROM {GroupSql.Members} WHERE m.user_group = x.id) FROM user_group x WHERE x.tenant = $1 ";
 

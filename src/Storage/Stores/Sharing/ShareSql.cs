@@ -16,7 +16,11 @@ internal static class ShareSql
     public const string WithOwner =
         "share s JOIN account o ON o.id = s.mailbox JOIN domain d ON d.id = o.domain";
 
-    /// <summary>Selects the rows of <see cref="WithOwner"/> that give rights to user $1.</summary>
+    /// <summary>Like <see cref="WithOwner"/>. Without CROSS JOIN, SQLite visits every user of the tenant.</summary>
+    public const string GrantsThenOwners =
+        "share s CROSS JOIN account o JOIN domain d ON d.id = o.domain AND o.id = s.mailbox";
+
+    /// <summary>Selects the rows of <see cref="GrantsThenOwners"/> that give rights to user $1.</summary>
     public const string CountsForReader =
         $"s.grantee IN {GranteesOfReader} AND s.mailbox <> $1 AND (s.kind <> 1 OR o.is_shared <> 0) "
         + $"AND o.tenant = {TenantOfReader}";

@@ -17,7 +17,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
 
     public const string Received =
         $"SELECT s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerIsAvailable}, s.kind, s.name, s.rights "
-        + $"FROM {ShareSql.WithOwner} WHERE {ShareSql.CountsForReader} ";
+        + $"FROM {ShareSql.GrantsThenOwners} WHERE {ShareSql.CountsForReader} ";
 
     private const string OfKinds = Received + "AND s.kind = ANY ($2) ";
 
