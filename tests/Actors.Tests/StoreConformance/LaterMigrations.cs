@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoDigestIndex +
         UndoSingleSignOn +
         UndoReports +
         UndoWebhooks +
@@ -73,6 +74,8 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
 
     private const string UndoSingleSignOn =
         "DROP TABLE login_provider; DROP INDEX account_provider_subject; DROP INDEX account_external_id; "
