@@ -10,6 +10,12 @@ namespace MailCluster.Storage.Sqlite;
 /// <summary>Runs shared SQL on SQLite. Every method completes synchronously, on one of the store's threads.</summary>
 internal sealed partial class SqliteQueries(Database database) : ISqlSession
 {
+    /// <summary>
+    /// A statement that fires triggers first copies each page that it changes to a statement journal. Rows that are
+    /// inserted together share most of those copies.
+    /// </summary>
+    private const int RowsPerInsert = 50;
+
     public ValueTask<int> RunAsync(string sql, params object?[] values)
     {
         Prepare(sql, values).Run();
@@ -32,20 +38,34 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
 
     public ValueTask InsertAsync(string table, SqlColumn[] columns, string onConflict = "")
     {
-        var statement = database.Get(
-            $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) "
-            + $"VALUES ({string.Join(", ", columns.Select(static _ => "?"))}) {onConflict}");
-        for (var row = 0; row < columns[0].Values.Length; row++)
+        var count = columns[0].Values.Length;
+        var grouped = count - (count % RowsPerInsert);
+        Insert(0, grouped, RowsPerInsert);
+        Insert(grouped, count, 1);
+        return ValueTask.CompletedTask;
+
+        void Insert(int row, int end, int rowsAtOnce)
         {
-            for (var column = 0; column < columns.Length; column++)
+            if (row == end)
             {
-                Bind(statement, column + 1, columns[column].Values.GetValue(row));
+                return;
             }
 
-            statement.Run();
-        }
+            var marks = $"({string.Join(", ", Enumerable.Repeat("?", columns.Length))})";
+            var statement = database.Get(
+                $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) "
+                + $"VALUES {string.Join(", ", Enumerable.Repeat(marks, rowsAtOnce))} {onConflict}");
+            for (; row < end; row += rowsAtOnce)
+            {
+                for (var index = 0; index < rowsAtOnce * columns.Length; index++)
+                {
+                    var (offset, column) = Math.DivRem(index, columns.Length);
+                    Bind(statement, index + 1, columns[column].Values.GetValue(row + offset));
+                }
 
-        return ValueTask.CompletedTask;
+                statement.Run();
+            }
+        }
     }
 
     /// <summary>Rewrites a statement of <see cref="ISqlSession"/> for SQLite, where $1 would be a name.</summary>
