@@ -51,7 +51,7 @@ internal sealed class TraceOperations(
         var found = await trace.FindAsync(
             filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
         var views = new List<TraceView>(found.Events.Length);
-        var show = await ViewerAsync(caller, cancellationToken);
+        var show = CreateViewer(caller, cancellationToken);
         foreach (var what in found.Events)
         {
             if (await show(what) is { } view
@@ -80,15 +80,16 @@ internal sealed class TraceOperations(
     }
 
     /// <summary>Returns a function that gives the part of an event that the caller may see, or null.</summary>
-    public async Task<Func<TraceEvent, ValueTask<TraceView?>>> ViewerAsync(
-        Caller caller, CancellationToken cancellationToken)
+    public Func<TraceEvent, ValueTask<TraceView?>> CreateViewer(Caller caller, CancellationToken cancellationToken)
     {
-        var own = caller.Tenant is { } tenant ? await owners.ListAsync(tenant, cancellationToken) : null;
+        // Read at the first event, so that a search that finds nothing does not need them.
+        OwnedNames? own = null;
         return async what =>
         {
             var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
             var view = View(what, mailbox?.Address);
-            return own is null ? view : ForTenant(view, own);
+            return caller.Tenant is { } tenant
+                ? ForTenant(view, own ??= await owners.ListAsync(tenant, cancellationToken)) : view;
         };
     }
 
@@ -230,6 +231,6 @@ internal sealed class TraceOperations(
         return domains.Length > DomainsMax
             ? Refusal.Invalid(
                 "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".")
-            : filter with { Domains = [.. domains, .. (await owners.ListAsync(tenant, cancellationToken)).Former] };
+            : filter with { Domains = [.. domains, .. await owners.ListFormerAsync(tenant, cancellationToken)] };
     }
 }

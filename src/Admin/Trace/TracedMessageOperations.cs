@@ -43,7 +43,7 @@ internal sealed class TracedMessageOperations(
             page.After is null ? null : position with { Block = long.MaxValue }, EventsMax, cancellationToken);
         var messages = found.Events.Index().GroupBy(
             static one => one.Item.Message == default ? ~one.Index : one.Item.Message.Value, static one => one.Item);
-        var show = await events.ViewerAsync(caller, cancellationToken);
+        var show = events.CreateViewer(caller, cancellationToken);
         var views = new List<TracedMessageView>();
         foreach (var (index, steps) in messages.Index().Skip(position.Index))
         {

@@ -12,9 +12,6 @@ internal sealed class OwnedNames(ILookup<string, NamePeriod> periods)
         .GroupBy(static period => period.Domain, static period => period.Since)
         .ToDictionary(static domain => domain.Key, static domain => domain.Min());
 
-    public IEnumerable<string> Former =>
-        periods.Where(static name => !name.Any(IsPresent)).Select(static one => one.Key);
-
     /// <summary>Checks an address as it was recorded at that time.</summary>
     public bool HadAddress(string? address, DateTimeOffset time) =>
         PeriodsOf(address).Any(period => time >= period.Since && time <= period.Ended);
@@ -43,4 +40,8 @@ internal sealed class DomainOwners(ISqlEngine engine)
             return new OwnedNames(present.Concat(former).ToLookup(static period => period.Name));
         },
         cancellationToken);
+
+    public async ValueTask<IEnumerable<string>> ListFormerAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        (await engine.ReadAsync(session => FormerNames.ListAsync(session, tenant), cancellationToken)
+            .ConfigureAwait(false)).Select(static period => period.Name);
 }
