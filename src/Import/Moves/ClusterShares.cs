@@ -97,5 +97,10 @@ internal sealed class ClusterShares(AdminClient client, AdminClient source, Impo
         {
             report.Warn($"The rights of {grantee} on {name} were not carried over. {fault.Message}");
         }
+        catch (CommandException fault) when (!fault.MayPass)
+        {
+            throw new CommandException(
+                fault.Code, $"The rights of {grantee} on {name} cannot be carried over. {fault.Message}");
+        }
     }
 }
