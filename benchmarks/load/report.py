@@ -55,10 +55,13 @@ def main():
             continue
         ratio = None if not peer or ours <= 0 else ours / peer if bigger else peer / ours
         out.append(f"| {title} | {unit} | {show(peer)} | {show(ours)} | {times(ratio)} |")
+    held = {}
     for r in records:
         if r["case"] == "idle" and r["target"] == OURS and r["asked"] >= 10000:
-            out.append(f"| Idle {r['proto'].upper()} connections{' with TLS' if r['tls'] else ''} kept open, of {r['asked']:,} "
-                       f"| connections |  | {r['still_held']:,} |  |")
+            tls = " with TLS" if r["tls"] else ""
+            title = f"Idle {r['proto'].upper()} connections{tls} kept open, of {r['asked']:,}"
+            held.setdefault(title, []).append(r["still_held"])
+    out += [f"| {title} | connections |  | {min(counts):,} |  |" for title, counts in held.items()]
     out += ["", tables.caption(max(r["at"] for r in records)[:10]),
             *tables.tls_lines((NAMES[r["target"]], r["negotiated"]) for r in records if r.get("negotiated"))]
     for target, name in NAMES.items():
