@@ -68,8 +68,9 @@ internal sealed class QuarantineStore(ISqlEngine engine)
 
     // The domains of tenant $1 are visited only if the whole quarantine has at least $2 entries.
     private const string CountOfTenant =
-        "SELECT CAST(coalesce(sum((SELECT sum(total) FROM counter WHERE name = 'quarantine_of_domain' "
-        + $"AND scope = d.id)), 0) AS bigint) FROM domain d WHERE d.tenant = $1 AND ({Counters.Quarantine}) >= $2";
+        $"SELECT CASE WHEN ({Counters.Quarantine}) >= $2 THEN (SELECT CAST(coalesce(sum((SELECT sum(total) "
+        + "FROM counter WHERE name = 'quarantine_of_domain' AND scope = d.id)), 0) AS bigint) "
+        + "FROM domain d WHERE d.tenant = $1) ELSE 0 END";
 
     /// <summary>Returns a LIKE pattern with the escape character "!".</summary>
     public static string Containing(string text) => "%" + string.Concat(
