@@ -100,7 +100,7 @@ internal sealed class ClusterShares(AdminClient client, AdminClient source, Impo
         catch (CommandException fault) when (!fault.MayPass)
         {
             throw new CommandException(
-                fault.Code, $"The rights of {grantee} on {name} cannot be carried over. {fault.Message}");
+                fault.Code, $"The rights of {grantee} on {name} could not be carried over. {fault.Message}");
         }
     }
 }

@@ -26,7 +26,7 @@ public sealed class ClusterSharesTests(SqliteNode node)
         var fault = await Assert.ThrowsAsync<CommandException>(
             () => shares.RunAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains($"desk@{d} on INBOX cannot be carried over", fault.Message, StringComparison.Ordinal);
+        Assert.Contains($"desk@{d} on INBOX could not be carried over", fault.Message, StringComparison.Ordinal);
         Assert.Contains("is a shared mailbox", fault.Message, StringComparison.Ordinal);
     }
 
