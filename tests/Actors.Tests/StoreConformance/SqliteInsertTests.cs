@@ -1,5 +1,4 @@
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
