@@ -118,6 +118,9 @@ public sealed partial class PackageTests
 
         NodeSettings settings = new(workplace) { SeedUsers = 1, Program = workplace.File("tools/mailcluster") };
         settings.MoreArguments.Add("--demo");
+
+        // ServeTests may be using the demo's own IMAP ports.
+        settings.Root["Imap"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "imap", "Endpoint": "127.0.0.1:0" }] }""");
         using Node node = StartWithConsole(settings);
         string password = File.ReadLines(Path.Combine(workplace.DataDirectory, "demo.txt")).First().Split(' ')[1];
         using (Dialogue dialogue = Dialogue.Smtp(node.Smtp))
