@@ -82,7 +82,7 @@ internal sealed class TraceOperations(
     /// <summary>Returns a function that gives the part of an event that the caller may see, or null.</summary>
     public Func<TraceEvent, ValueTask<TraceView?>> CreateViewer(Caller caller, CancellationToken cancellationToken)
     {
-        // Read at the first event, so that a search that finds nothing does not need them.
+        // The tenant's domains are read at the first event, because many searches find none.
         OwnedNames? own = null;
         return async what =>
         {
