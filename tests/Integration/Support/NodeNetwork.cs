@@ -168,10 +168,10 @@ internal sealed class NodeNetwork : IDisposable
     /// </summary>
     private static string FindFreeNetwork(int first)
     {
-        string used = Ip("-4", "-oneline", "address");
+        string used = Ip("-4", "route");
         return Enumerable.Range(first, 256)
             .Select(third => string.Create(CultureInfo.InvariantCulture, $"198.18.{third & 0xFF}."))
-            .First(network => !used.Contains($"inet {network}", StringComparison.Ordinal));
+            .First(network => !used.Contains($"{network}0/24", StringComparison.Ordinal));
     }
 
     private string NamespaceOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{_name}n{node}");
@@ -179,16 +179,24 @@ internal sealed class NodeNetwork : IDisposable
     private void Hide(int node, string address) =>
         Ip("-n", NamespaceOf(node), "route", "add", "blackhole", $"{address}/32");
 
+    /// <summary>
+    /// Chromium fails the connections that it is opening (ERR_NETWORK_CHANGED) whenever the host gains or loses an
+    /// address, and other tests use it meanwhile. The bridge therefore has a local route in place of an address, and no
+    /// interface on the host gets an IPv6 address.
+    /// </summary>
     private void Build()
     {
         Ip("link", "add", _name, "type", "bridge");
-        Ip("addr", "add", $"{Database}/24", "dev", _name);
+        Ip("link", "set", _name, "addrgenmode", "none");
         Ip("link", "set", _name, "up");
+        Ip("route", "add", "local", Database, "dev", _name);
+        Ip("route", "add", $"{_net}0/24", "dev", _name, "src", Database);
         for (int node = 1; node <= _nodes; node++)
         {
             string space = NamespaceOf(node);
             Ip("netns", "add", space);
             Ip("link", "add", space, "type", "veth", "peer", "name", "eth0", "netns", space);
+            Ip("link", "set", space, "addrgenmode", "none");
             Ip("link", "set", space, "master", _name, "up");
             Ip("-n", space, "addr", "add", $"{AddressOf(node)}/24", "dev", "eth0");
             Ip("-n", space, "link", "set", "eth0", "up");
