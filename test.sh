@@ -203,7 +203,7 @@ for name in "${runs[@]}"; do
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   if [ "$f" -gt 0 ]; then
     echo "== $name: $f failed; up to ten follow"
-    head -n 30 "TestResults/$name.failures"
+    head -n 60 "TestResults/$name.failures"
   fi
 done
 if [ "$failed" -gt 0 ] && [ -s TestResults/stalls.log ]; then

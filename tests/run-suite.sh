@@ -54,12 +54,14 @@ seconds_by_class() {
     END { for (class in seconds) printf "%7.1f %s\n", seconds[class], class }' | sort -rn
 }
 
-# failures FILE: prints the time and name of each failed test in a result file, its message, and where it failed.
+# failures FILE: prints the time and name of each failed test in a result file, its message, where it failed, and
+# the last warnings of its nodes.
 failures() {
   tr '\n' ' ' <"$1" | sed 's/<test /\n&/g' | grep '^<test [^>]*result="Fail"' | while IFS= read -r test; do
     sed 's/^[^>]* name="\([^"]*\)".* finish-rtf="[^T]*T\([0-9:]*\).*/\2 \1/; s/ MailCluster\./ /' <<<"$test" | cut -c 1-200
     sed 's/.*<message>\(<!\[CDATA\[\)\{0,1\}/    /; s/\(]]>\)\{0,1\}<\/message>.*//' <<<"$test" | cut -c 1-400
     grep -o '[A-Za-z0-9]*\.cs:line [0-9]*' <<<"${test#*<stack-trace>}" | head -n 4 | paste -sd ' ' | sed 's/^/    /'
+    grep -oP '"level":"(warn|error)",\K[^{}]{0,300}' <<<"$test" | tail -n 3 | sed 's/^/    /'
   done
 }
 

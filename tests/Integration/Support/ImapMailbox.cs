@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Security;
@@ -17,7 +18,24 @@ internal static class ImapMailbox
     /// <summary>Returns the folders by name, with "/" as the hierarchy separator.</summary>
     public static Dictionary<string, ImapFolderContent> Read(IPEndPoint imap, string user, string password)
     {
-        using ImapClient client = new()
+        using MemoryStream transcript = new();
+        try
+        {
+            return Read(imap, user, password, new ProtocolLogger(transcript, leaveOpen: true));
+        }
+        catch (ImapProtocolException failure)
+        {
+            // MailKit does not report a BYE that has a response code.
+            string text = Encoding.UTF8.GetString(transcript.ToArray());
+            throw new IOException(
+                $"{user} at {imap} was disconnected after: {text[^Math.Min(text.Length, 300)..]}", failure);
+        }
+    }
+
+    private static Dictionary<string, ImapFolderContent> Read(
+        IPEndPoint imap, string user, string password, ProtocolLogger log)
+    {
+        using ImapClient client = new(log)
         {
             ServerCertificateValidationCallback = (_, certificate, _, _) => certificate is not null,
             CheckCertificateRevocation = false,

@@ -14,12 +14,14 @@ internal sealed class ConsoleBrowser
         "mailcluster/axe-core-4.14.1.js");
 
     private readonly ConcurrentQueue<string> _errors = new();
+    private string? _lastFailure;
 
     private ConsoleBrowser(IPage page, string url)
     {
         (Page, Url) = (page, url);
         page.DefaultTimeout = page.DefaultNavigationTimeout = 90_000;
         page.PageError += (_, error) => _errors.Enqueue($"script error: {error.Message}");
+        page.RequestFailed += (_, failed) => _lastFailure = $"{failed.Request.FailureText} for {failed.Request.Url}";
         page.Console += (_, entry) =>
         {
             if (entry.Message.Text.Contains("Content Security Policy", StringComparison.Ordinal))
@@ -171,7 +173,8 @@ internal sealed class ConsoleBrowser
 
     private async Task<IElementHandle> FindAsync(string path) =>
         await Page.QuerySelectorAsync($"xpath/{path}")
-        ?? throw new InvalidOperationException($"{Page.Url} has no {path}:\n{await TextAsync()}");
+        ?? throw new InvalidOperationException(
+            $"{Page.Url} has no {path} (last failed request: {_lastFailure ?? "none"}):\n{await TextAsync()}");
 
     private Task NavigateAsync(IElementHandle control) =>
         Task.WhenAll(Page.WaitForNavigationAsync(), control.ClickAsync());
