@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 
@@ -18,7 +17,7 @@ public sealed class S3Server : IDisposable
         .Select(static folder => Path.Combine(folder, "garage")).FirstOrDefault(File.Exists);
 
     private readonly string _root = Directory.CreateTempSubdirectory("mailcluster-s3-").FullName;
-    private readonly int _port = UnusedPort();
+    private readonly int _port = FreePort.Reserve();
     private readonly TlsProxy _proxy;
     private Process? _process;
     private int _buckets;
@@ -27,7 +26,7 @@ public sealed class S3Server : IDisposable
     {
         _proxy = new(_port);
         File.WriteAllText(CaFile, _proxy.RootPem);
-        var rpc = UnusedPort();
+        var rpc = FreePort.Reserve();
         File.WriteAllText(Configuration, FormattableString.Invariant($"""
             metadata_dir = "{_root}/meta"
             data_dir = "{_root}/data"
@@ -125,25 +124,6 @@ public sealed class S3Server : IDisposable
         Kill();
         _proxy.Dispose();
         Directory.Delete(_root, recursive: true);
-    }
-
-    /// <summary>Outgoing connections use higher ports, so this one stays free while the server is down.</summary>
-    private static int UnusedPort()
-    {
-        while (true)
-        {
-            var port = RandomNumberGenerator.GetInt32(12_000, 20_000);
-            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            try
-            {
-                socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-                return port;
-            }
-            catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
-            {
-                // Another program has this port.
-            }
-        }
     }
 
     private bool Answers()
