@@ -83,6 +83,8 @@ def accepted(node: int, source: int) -> int:
 def rate(tree: Path) -> str:
     os.environ["MailCluster__Smtp__Bindings__0__MessageRateLimit"] = str(RATE)
     os.environ["MailCluster__Smtp__Bindings__0__MessageRateSource"] = "IPAddress"
+    # On a slow machine, nodes that have just started would refuse the burst as an overload.
+    os.environ["MailCluster__BackPressure__MaxTurnDelay"] = "00:00:00"
     sources = range(1, SOURCES + 1)
     # The addresses work in parallel, because the tarpit delays each one that has exceeded the rate.
     with cluster.Cluster(3, str(tree)) as nodes, ThreadPoolExecutor(SOURCES) as pool:

@@ -119,6 +119,7 @@ def main():
         rates = []
         for node in nodes.values():
             node.load([loud("smtp", 500 * (given.quota or 1)), *quiet(given.quiet)], 20, users=users, tenants=2)  # until it is compiled
+            node.load(quiet(60 * (given.quota or 1)), 20, users=users, tenants=2)  # until B's passwords are cached
             fill(node, given.what)
             rates.append(rate_of_loud(node, given, users))
         if rates[0] <= 0:
