@@ -69,6 +69,7 @@ internal sealed class ProviderMetadata(string issuer, ProviderConnection connect
         {
             read = await OpenIdConnectConfigurationRetriever.GetAsync(address, connection, CancellationToken.None)
                 .ConfigureAwait(false);
+            EcKeyRepair.AddRepairedKeys(read);
             foreach (var key in read.SigningKeys.Where(IsCostly).ToList())
             {
                 _ = read.SigningKeys.Remove(key);

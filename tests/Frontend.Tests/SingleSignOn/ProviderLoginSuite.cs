@@ -147,10 +147,18 @@ public abstract partial class ProviderLoginSuite(SignOnNode node) : IAsyncLifeti
             await ExpectProblemAsync(problem);
         }
 
-        _provider.ChangeDiscovery = document => (document["jwks_uri"], document["keys"]) = (
-            $"{_provider.Issuer}/.well-known/openid-configuration",
-            JsonNode.Parse($$"""[{"kty":"RSA","n":"{{new string('_', 344)}}","e":"{{new string('B', 340)}}"}]"""));
-        await ExpectProblemAsync("no RSA or EC key");
+        foreach (var key in (string[])
+        [
+            $$"""{"kty":"RSA","n":"{{new string('_', 344)}}","e":"{{new string('B', 340)}}"}""",
+            """{"kty":"EC","crv":"P-256","x":"AQ","y":"AQ"}""", """{"kty":"EC","crv":"P-256","x":"!"}""",
+            $$"""{"kty":"EC","crv":"P-256","x":"{{new string('_', 44)}}","y":"AQ"}""",
+        ])
+        {
+            _provider.ChangeDiscovery = document => (document["jwks_uri"], document["keys"]) = (
+                $"{_provider.Issuer}/.well-known/openid-configuration", JsonNode.Parse($"[{key}]"));
+            await ExpectProblemAsync("no RSA or EC key");
+        }
+
         _provider.ChangeDiscovery = _ => { };
         await node.SetAsync(_domain, new(ClientSecret: "wrong"));
         await ExpectProblemAsync("refuses the client id, its secret");

@@ -33,6 +33,11 @@ internal sealed class TestProvider : IAsyncDisposable
 
     public Action<JsonObject> ChangeDiscovery { get; set; } = _ => { };
 
+    public Func<byte[], byte[]> WriteCoordinate { get; set; } = coordinate => coordinate;
+
+    /// <summary>The public key.</summary>
+    public ECPoint Point => _key.ExportParameters(includePrivateParameters: false).Q;
+
     /// <param name="address">The default is the only address that the fixture lets tenants reach.</param>
     public static async Task<TestProvider> StartAsync(string address = "127.0.0.2")
     {
@@ -130,11 +135,11 @@ internal sealed class TestProvider : IAsyncDisposable
 
     private JsonObject Keys()
     {
-        var point = _key.ExportParameters(includePrivateParameters: false).Q;
         JsonObject key = new()
         {
             ["kty"] = "EC", ["crv"] = "P-256", ["kid"] = $"key{_keyNumber}",
-            ["x"] = Base64Url.EncodeToString(point.X), ["y"] = Base64Url.EncodeToString(point.Y),
+            ["x"] = Base64Url.EncodeToString(WriteCoordinate(Point.X!)),
+            ["y"] = Base64Url.EncodeToString(WriteCoordinate(Point.Y!)),
         };
         return new() { ["keys"] = new JsonArray(key) };
     }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Numerics;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.AppPasswords;
@@ -178,6 +179,25 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
         _provider.Intercept = http => Task.FromResult((http.Response.StatusCode = 502) > 0);
         Assert.Equal("OK", await node.TryAsync(Ann, _provider.TokenOf(Ann)));
         Assert.Equal("UNAVAILABLE", await node.TryAsync(Ann, _provider.OpaqueTokenOf(Ann)));
+    }
+
+    [Theory]
+    [InlineData(31, 32)]
+    [InlineData(32, 31)]
+    [InlineData(33, 32)]
+    [InlineData(33, 33)]
+    public async Task A_key_whose_coordinates_are_written_as_integers_is_accepted(int xBytes, int yBytes)
+    {
+        static byte[] AsInteger(byte[]? coordinate) =>
+            new BigInteger(coordinate, isUnsigned: true, isBigEndian: true).ToByteArray(isBigEndian: true);
+
+        _provider.WriteCoordinate = AsInteger;
+        while (AsInteger(_provider.Point.X).Length != xBytes || AsInteger(_provider.Point.Y).Length != yBytes)
+        {
+            _provider.ReplaceKey();
+        }
+
+        Assert.Equal("OK", await node.TryAsync(Ann, _provider.TokenOf(Ann)));
     }
 
     [Fact]

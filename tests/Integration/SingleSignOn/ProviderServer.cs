@@ -58,7 +58,7 @@ internal sealed class ProviderServer : IDisposable
         ProviderServer server = new("glewlwyd", ["-c", ConfigureGlewlwyd(workplace, port)], port, "/api/oidc");
         try
         {
-            using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            using ECDsa key = CreateKeyWithLeadingZero();
             using HttpClient administrator = new() { BaseAddress = new($"http://127.0.0.1:{port}/api/") };
             await CallAsync(administrator, HttpMethod.Post, "auth/", """{"username":"admin","password":"password"}""");
             await CallAsync(administrator, HttpMethod.Post, "mod/plugin/", $$$"""
@@ -120,6 +120,18 @@ internal sealed class ProviderServer : IDisposable
         _process.Kill();
         _process.WaitForExit();
         _process.Dispose();
+    }
+
+    /// <summary>Glewlwyd publishes such a key, one in 128, with a coordinate that is too short.</summary>
+    private static ECDsa CreateKeyWithLeadingZero()
+    {
+        ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        while (key.ExportParameters(includePrivateParameters: false).Q.X![0] != 0)
+        {
+            key.GenerateKey(ECCurve.NamedCurves.nistP256);
+        }
+
+        return key;
     }
 
     private static bool Listens(int port) => System.Net.NetworkInformation.IPGlobalProperties.GetIPGlobalProperties()
