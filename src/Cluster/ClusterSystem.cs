@@ -25,6 +25,7 @@ internal sealed class ClusterSystem : IClusterSystem
     private readonly Akka.Cluster.Cluster _cluster;
     private readonly ShutdownGuard _guard;
     private readonly MembershipCheck _membership;
+    private readonly PlacementCheck _placement;
     private readonly TaskCompletionSource _joinAbandoned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long[] _knownEpochs = new long[ShardGroup.Count];
     private readonly long[] _wokenAt = new long[ShardGroup.Count];
@@ -50,6 +51,9 @@ internal sealed class ClusterSystem : IClusterSystem
         _cluster = Akka.Cluster.Cluster.Get(_system);
         _guard = new ShutdownGuard(_system);
         _membership = new(lease.Self, dependencies.Options.LeaseDuration * 2, dependencies.Time);
+        _placement = new(
+            dependencies.Options.LeaseDuration, dependencies.Time,
+            (shard, owner) => ClusterLog.Misplaced(dependencies.Log, shard, $"{owner.Host}:{owner.Port}"));
     }
 
     public ImmutableArray<NodePeer> MissingMembers => _membership.Missing;
@@ -63,8 +67,8 @@ internal sealed class ClusterSystem : IClusterSystem
         var made =
             await Task.Run(() => new ClusterSystem(dependencies, lease, owners, identity, links)).ConfigureAwait(false);
         made._region = await MailRegion.StartAsync(
-            made._system, identity.Entities, made._claims, address => made._draining.Contains(address))
-            .ConfigureAwait(false);
+            made._system, identity.Entities, made._claims,
+            new ShardPlacement(address => made._draining.Contains(address), made._placement)).ConfigureAwait(false);
         links.Join(identity.Identity with { Self = lease.Self }, made._system, identity.Entities.Relay!);
         return made;
     }
@@ -96,6 +100,7 @@ internal sealed class ClusterSystem : IClusterSystem
             .. table.Nodes.Where(node => node.State == NodeState.Draining)
                 .Select(node => ClusterAddress.Of(node.Address, _identity.Address.IsTls)).OfType<Address>(),
         ];
+        _placement.WasRead(OwnersIn(table));
         _claims.Settle(contradicted);
         if (_lease.IsGood)
         {
@@ -199,6 +204,23 @@ internal sealed class ClusterSystem : IClusterSystem
         ClusterLog.Founds(_dependencies.Log);
         await _cluster.JoinAsync(_cluster.SelfAddress, cancellationToken).ConfigureAwait(false);
         return true;
+    }
+
+    private Dictionary<string, GroupOwner> OwnersIn(ClusterTable table)
+    {
+        var addresses = table.Nodes.Where(static node => node.State != NodeState.Down)
+            .ToDictionary(static node => node.Peer, node => ClusterAddress.Of(node.Address, _identity.Address.IsTls));
+        Dictionary<string, GroupOwner> owners = new(ShardGroup.Count);
+        for (var number = 0; number < table.Shards.Length / ShardGroup.Size; number++)
+        {
+            if (table.Shards[number * ShardGroup.Size] is { Owner: { } owner, Epoch: var epoch }
+                && addresses.GetValueOrDefault(owner) is { } address)
+            {
+                owners[MailExtractor.ShardIdOf(new(number))] = new(address, epoch);
+            }
+        }
+
+        return owners;
     }
 
     private void CheckMembership(ClusterTable table)

@@ -11,6 +11,8 @@ internal sealed class MailExtractor : IMessageExtractor
     private static readonly string[] ShardIds =
         [.. Enumerable.Range(0, ShardGroup.Count).Select(number => number.ToString(CultureInfo.InvariantCulture))];
 
+    public static string ShardIdOf(ShardGroup group) => ShardIds[group.Number];
+
     public string? EntityId(object message) => (message as EntityEnvelope)?.To.Id;
 
     /// <summary>The entity gets the whole envelope, because it needs the reply address and the deadline.</summary>
@@ -18,7 +20,6 @@ internal sealed class MailExtractor : IMessageExtractor
 
     public string? ShardId(object message) => EntityId(message) is { } id ? ShardId(id, message) : null;
 
-    public string ShardId(string entityId, object? messageHint = null) => ShardIds[
-        (messageHint is EntityEnvelope envelope ? ShardGroup.Of(envelope.To.Shard) : EntityAddress.GroupOf(entityId))
-        .Number];
+    public string ShardId(string entityId, object? messageHint = null) => ShardIdOf(
+        messageHint is EntityEnvelope envelope ? ShardGroup.Of(envelope.To.Shard) : EntityAddress.GroupOf(entityId));
 }

@@ -22,16 +22,15 @@ internal static class MailRegion
     public static Passivate Passivate { get; } = new(ShardProtocol.Stop.Instance);
 
     /// <summary>Starts the region. Call it before the node joins the cluster.</summary>
-    /// <param name="isDraining">Returns whether the node at an address is draining.</param>
     public static Task<IActorRef> StartAsync(
-        ActorSystem system, ShardActors entities, ShardClaims claims, Func<Address, bool> isDraining) =>
+        ActorSystem system, ShardActors entities, ShardClaims claims, ShardPlacement placement) =>
         ClusterSharding.Get(system).StartAsync(
             Name,
             entityId => PropsOf(entityId, entities, claims),
             ClusterShardingSettings.Create(system)
                 .WithSupervisorStrategy(Supervision.RestartCounted(NodeSetup.Of(system).Metrics)),
             new MailExtractor(),
-            new ShardPlacement(isDraining),
+            placement,
             handOffStopMessage: ShardProtocol.Stop.Instance);
 
     /// <summary>Returns the message that starts a shard group's own entity, and with it the shard.</summary>

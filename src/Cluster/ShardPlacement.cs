@@ -7,10 +7,12 @@ namespace MailCluster.Cluster;
 /// <summary>
 /// Places shards with Akka's least-shards strategy, except that a draining node gets none and hands over its own a few
 /// at a time. Each shard is then unavailable only during its own move, and the coordinator, which may run on the
-/// draining node, stays up until the last one has moved.
+/// draining node, stays up until the last one has moved. A shard that Akka has forgotten or misplaced goes to its owner
+/// in the table: see <see cref="PlacementCheck"/>.
 /// </summary>
 /// <param name="draining">Whether the node at an address is draining, according to the last read of the table.</param>
-internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSystemDependentAllocationStrategy
+internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementCheck check)
+    : IActorSystemDependentAllocationStrategy
 {
     /// <summary>
     /// Shard groups moved off a draining node at a time. They are placed one by one, so the last one waits.
@@ -22,6 +24,9 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
 
     private readonly IShardAllocationStrategy _min =
         ShardAllocationStrategy.LeastShardAllocationStrategy(BalancedAtOnce, 1.0);
+
+    /// <summary>The shards that were told to leave their owner. The table may not show that yet.</summary>
+    private readonly HashSet<string> _moving = [];
     private Address _self = Address.AllSystems;
 
     public void Start(ActorSystem system)
@@ -36,10 +41,33 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
     /// </remarks>
     public Task<IActorRef> AllocateShard(
         IActorRef requester, string shardId,
-        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations) =>
-        _min.AllocateShard(requester, shardId, Staying(currentShardAllocations));
+        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
+    {
+        var owner = _moving.Remove(shardId) ? null : check.OwnerOf(shardId);
+        return currentShardAllocations.Keys.FirstOrDefault(region => AddressOf(region) == owner) is { } ownerRegion
+            ? Task.FromResult(ownerRegion)
+            : _min.AllocateShard(requester, shardId, Staying(currentShardAllocations));
+    }
 
-    public Task<IImmutableSet<string>> Rebalance(
+    /// <remarks>Akka's own strategy completes synchronously, so all of this runs in the coordinator.</remarks>
+    public async Task<IImmutableSet<string>> Rebalance(
+        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
+        IImmutableSet<string> rebalanceInProgress)
+    {
+        var misplaced =
+            check.FindMisplaced(currentShardAllocations.Select(region => (AddressOf(region.Key), region.Value)));
+        if (misplaced.Count > 0)
+        {
+            _moving.ExceptWith(misplaced);
+            return misplaced;
+        }
+
+        var moves = await ChooseMovesAsync(currentShardAllocations, rebalanceInProgress).ConfigureAwait(false);
+        _moving.UnionWith(moves);
+        return moves;
+    }
+
+    private Task<IImmutableSet<string>> ChooseMovesAsync(
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
         IImmutableSet<string> rebalanceInProgress)
     {
@@ -62,6 +90,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining) : IActorSyste
         return staying.IsEmpty ? regions : staying;
     }
 
-    private bool IsDraining(IActorRef region) =>
-        draining(region.Path.Address.HasLocalScope ? _self : region.Path.Address);
+    private bool IsDraining(IActorRef region) => draining(AddressOf(region));
+
+    private Address AddressOf(IActorRef region) => region.Path.Address.HasLocalScope ? _self : region.Path.Address;
 }

@@ -201,6 +201,42 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         }
     }
 
+    /// <summary>A coordinator forgets moves when it takes over from a majority of nodes that left at once.</summary>
+    [Fact]
+    public async Task Shards_that_the_coordinator_forgets_are_placed_on_their_owners()
+    {
+        var own = new TwoNodes();
+        await own.InitializeAsync();
+        try
+        {
+            var coordinator = await ((ActorRefWithCell)own.One.Region).Underlying.System
+                .ActorSelection("/system/sharding/mailCoordinator/singleton/coordinator").ResolveOne(Timeout);
+            var shards = Enumerable.Range(0, ShardGroup.Count).Select(number => $"{number}").ToList();
+            Task<IActorRef[]> HomesAsync() => Task.WhenAll(shards.Select(async shard =>
+            {
+                var home = await coordinator.Ask<object>(CoordinatorMessage("GetShardHome", shard), Timeout);
+                return (IActorRef)home.GetType().GetField("Ref")!.GetValue(home)!;
+            }));
+            var homes = await HomesAsync();
+
+            foreach (var (shard, home) in shards.Zip(homes))
+            {
+                coordinator.Tell(CoordinatorMessage("ShardStopped", shard), home);
+            }
+
+            await coordinator.Ask<CurrentRegions>(GetCurrentRegions.Instance, Timeout);
+            Assert.Equal(homes, await HomesAsync());
+        }
+        finally
+        {
+            await own.DisposeAsync();
+        }
+    }
+
+    /// <summary>Creates a message of the coordinator's protocol, whose types Akka keeps internal.</summary>
+    private static object CoordinatorMessage(string name, string shard) => Activator.CreateInstance(
+        typeof(ShardRegion).Assembly.GetType($"Akka.Cluster.Sharding.ShardCoordinator+{name}")!, shard)!;
+
     private static IEnumerable<int> Unused() => Enumerable.Range(0, 10_000).Select(_ => ++s_unused);
 
     private static MailboxId MailboxAt(RegionNode node) =>

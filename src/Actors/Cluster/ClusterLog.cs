@@ -158,6 +158,12 @@ internal static partial class ClusterLog
         "The cluster accepted this node, but has not made it a member in time. The node starts the join again.")]
     public static partial void JoinStuck(ILogger log);
 
+    [LoggerMessage(
+        3036, LogLevel.Warning,
+        "Shard group {Group} was placed on another node than its owner at {Address}, probably because several nodes "
+        + "left at once. Placing it on its owner.")]
+    public static partial void Misplaced(ILogger log, string group, string address);
+
     /// <summary>Logs that the lease has become valid again, or that it has expired.</summary>
     public static void Good(ILogger log, bool isGood, int shards)
     {

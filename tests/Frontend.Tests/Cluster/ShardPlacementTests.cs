@@ -3,6 +3,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Cluster;
 using MailCluster.Cluster;
+using MailCluster.Frontend.Tests.Conformance;
 using MailCluster.Shared.Cluster;
 using Xunit;
 using Allocations = System.Collections.Immutable.ImmutableDictionary<
@@ -17,6 +18,14 @@ public sealed class ShardPlacementTests
 
     private static readonly string[] Shards =
         [.. Enumerable.Range(0, ShardGroup.Count).Select(number => number.ToString(CultureInfo.InvariantCulture))];
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    private readonly ManualTime _time = new();
+    private readonly List<string> _logged = [];
+    private readonly PlacementCheck _check;
+
+    public ShardPlacementTests() => _check = new(Patience, _time, (shard, _) => _logged.Add(shard));
 
     [Theory]
     [InlineData("a.test:7000", "a.test", 7000)]
@@ -45,7 +54,7 @@ public sealed class ShardPlacementTests
     {
         await using var nodes = new Nodes();
         await nodes.StartAsync(members: 3, outsiders: 1);
-        var placement = nodes.Placement(address => address == nodes.AddressOf(draining));
+        var placement = nodes.Placement(address => address == nodes.AddressOf(draining), _check);
 
         var placed = await SettleAsync(placement, nodes.Allocate(shard => shard % 2 == 0 ? draining : null));
 
@@ -60,7 +69,7 @@ public sealed class ShardPlacementTests
     {
         await using var nodes = new Nodes();
         await nodes.StartAsync(members: 3, outsiders: 0);
-        var placement = nodes.Placement(_ => false);
+        var placement = nodes.Placement(_ => false, _check);
         for (var seed = 1; seed <= Seeds; seed++)
         {
             var random = new Random(seed);
@@ -74,6 +83,49 @@ public sealed class ShardPlacementTests
             Assert.True(counts.Max() - counts.Min() <= 1, $"seed {seed}: {string.Join(' ', counts)}");
             Assert.Equal(Shards.Order(), placed.Values.SelectMany(shards => shards).Order());
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Shards_move_although_the_table_still_shows_their_old_owner(bool isDraining)
+    {
+        await using var nodes = new Nodes();
+        await nodes.StartAsync(members: 2, outsiders: 0);
+        var placement = nodes.Placement(address => isDraining && address == nodes.AddressOf(0), _check);
+        _check.WasRead(Shards.ToDictionary(shard => shard, _ => new GroupOwner(nodes.AddressOf(0), 1)));
+
+        var placed = await SettleAsync(placement, nodes.Allocate(_ => 0));
+
+        Assert.Equal(isDraining ? Shards.Length : Shards.Length / 2, placed[nodes.Regions[1]].Count);
+    }
+
+    [Fact]
+    public async Task A_shard_returns_to_a_node_that_has_kept_it_for_a_lease()
+    {
+        await using var nodes = new Nodes();
+        await nodes.StartAsync(members: 2, outsiders: 0);
+        var placement = nodes.Placement(_ => false, _check);
+        var placed = nodes.Allocate(shard => shard % 2);
+        var (second, gone) = (nodes.AddressOf(1), nodes.AddressOf(1).WithPort(1));
+        async Task<IImmutableSet<string>> ReadAsync(TimeSpan after, long epoch)
+        {
+            _time.Advance(after);
+            Assert.Empty(await placement.Rebalance(placed, ImmutableHashSet<string>.Empty));
+            _check.WasRead(new Dictionary<string, GroupOwner>
+            {
+                ["0"] = new(second, 1), ["1"] = new(second, 1), ["2"] = new(second, epoch), ["4"] = new(gone, 1),
+            });
+            return await placement.Rebalance(placed, ImmutableHashSet<string>.Empty);
+        }
+
+        Assert.Empty(await ReadAsync(TimeSpan.Zero, epoch: 1));
+        Assert.Empty(await ReadAsync(Patience / 2, epoch: 1));
+        Assert.Equal(["0"], await ReadAsync(Patience / 2, epoch: 3));
+
+        placed = placed.SetItem(nodes.Regions[0], placed[nodes.Regions[0]].Remove("0"));
+        Assert.Equal(nodes.Regions[1], await placement.AllocateShard(ActorRefs.Nobody, "0", placed));
+        Assert.Equal(["0"], _logged);
     }
 
     /// <summary>Places the unassigned shards, then moves shards until the placement requests no more moves.</summary>
@@ -147,9 +199,9 @@ public sealed class ShardPlacementTests
 
         public Address AddressOf(int node) => ClusterOf(node).SelfAddress;
 
-        public ShardPlacement Placement(Func<Address, bool> draining)
+        public ShardPlacement Placement(Func<Address, bool> draining, PlacementCheck check)
         {
-            var placement = new ShardPlacement(draining);
+            var placement = new ShardPlacement(draining, check);
             placement.Start(_systems[0]);
             return placement;
         }
