@@ -64,7 +64,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>True if a part could not be decoded because its transfer encoding is unknown.</summary>
     public bool IsAnyUnknown { get; private set; }
 
-    /// <summary>True if a message was skipped because its object is out of reach.</summary>
+    /// <summary>True if a message was skipped because the database or its object is unavailable.</summary>
     public bool IsAnyUnavailable => _unavailable > 0;
 
     /// <summary>The UIDs of messages whose header was downgraded to US-ASCII; null if there are none.</summary>
@@ -150,7 +150,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         catch (StoreUnavailableException e)
         {
             MessagesLog.StoreUnavailable(log, e.Message);
-            return !isInLiteral && e.InnerException is ObjectStoreException && Skip(isInResponse);
+            return !isInLiteral && Skip(isInResponse, isObject: e.InnerException is ObjectStoreException);
         }
     }
 
@@ -160,14 +160,17 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _pieces.Release();
     }
 
-    /// <summary>Leaves out the rest of a message whose object cannot be read. The command then ends with NO.</summary>
-    private bool Skip(bool isInResponse)
+    /// <summary>
+    /// Leaves out the rest of a message that cannot be read, and all later ones if the database has failed. The command
+    /// then ends with NO.
+    /// </summary>
+    private bool Skip(bool isInResponse, bool isObject)
     {
         // After a failed run, its first message is read on its own.
         if (_download is not { IsBegun: true })
         {
             _pieces.Add(isInResponse ? ")\r\n"u8.ToArray() : default);
-            (_sectionsLeft, _next) = (0, ++_unavailable < UnavailableMax ? _next : fetch.Places.Length);
+            (_sectionsLeft, _next) = (0, ++_unavailable < UnavailableMax && isObject ? _next : fetch.Places.Length);
         }
 
         return true;

@@ -167,6 +167,26 @@ public sealed class FetchTests : IAsyncDisposable
         Assert.Equal("", text);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_database_failure_ends_the_command_between_two_responses(bool isDownload)
+    {
+        var plan = isDownload
+            ? new FetchPlan(default, [new("", [], SectionText.All, [])], false) : new(FetchItems.Envelope, [], false);
+        FolderMessage[] messages =
+            [.. Enumerable.Range(1, 200).Select(number => _bodies.Add($"Subject: {number}\r\n\r\nText\r\n"))];
+        _bodies.Unavailable = messages[100].Body;
+
+        var (part, failed) = await FetchAsync(StoredMessages.View(messages), plan);
+        _bodies.Unavailable = null;
+        var (whole, repeated) = await FetchAsync(StoredMessages.View(messages), plan);
+
+        Assert.Equal((true, false), (failed.IsAnyUnavailable, repeated.IsAnyUnavailable));
+        Assert.StartsWith(part + "* ", whole, StringComparison.Ordinal);
+        Assert.Contains("* 101 FETCH", whole[part.Length..], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_preview_contains_the_first_readable_words()
     {

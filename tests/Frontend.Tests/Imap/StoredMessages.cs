@@ -19,6 +19,9 @@ internal sealed class StoredMessages : IBodyStore
     /// <summary>Reading this body fails as if its object were missing.</summary>
     public BodyId? Lost { get; set; }
 
+    /// <summary>Reading this body fails as if the database were down.</summary>
+    public BodyId? Unavailable { get; set; }
+
     public FolderMessage Add(string text) => Add(Encoding.Latin1.GetBytes(text));
 
     public FolderMessage Add(byte[] octets)
@@ -45,6 +48,7 @@ internal sealed class StoredMessages : IBodyStore
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
     {
         Reads++;
+        FailIfUnavailable(body);
         if (body == Lost)
         {
             throw new StoreUnavailableException("It is lost.", new ObjectStoreException(ObjectFault.Missing, ""));
@@ -70,6 +74,7 @@ internal sealed class StoredMessages : IBodyStore
         foreach (var beginning in beginnings.Span)
         {
             var (body, octets) = beginning;
+            FailIfUnavailable(body);
             destination = destination[beginning.Gap..];
             var stored = _bodies[(int)body.Value - 1];
             if (stored.Length < octets || body == Lost || _removed.Contains(body))
@@ -95,4 +100,12 @@ internal sealed class StoredMessages : IBodyStore
     public ValueTask<int> ReadMessageAsync(
         MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
         CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    private void FailIfUnavailable(BodyId body)
+    {
+        if (body == Unavailable)
+        {
+            throw new StoreUnavailableException("The database is down.");
+        }
+    }
 }
