@@ -105,8 +105,13 @@ public sealed class ShardPlacementTests
     {
         await using var nodes = new Nodes();
         await nodes.StartAsync(members: 2, outsiders: 0);
-        var placement = nodes.Placement(_ => false, _check);
+        Address? draining = nodes.AddressOf(0);
+        var placement = nodes.Placement(address => address == draining, _check);
         var placed = nodes.Allocate(shard => shard % 2);
+
+        // An earlier move of the shard has failed.
+        Assert.Contains("0", await placement.Rebalance(placed, ImmutableHashSet<string>.Empty));
+        draining = null;
         var (second, gone) = (nodes.AddressOf(1), nodes.AddressOf(1).WithPort(1));
         async Task<IImmutableSet<string>> ReadAsync(TimeSpan after, long epoch)
         {
