@@ -20,12 +20,13 @@ import random
 import secrets
 import signal
 import smtplib
+import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import scale
@@ -47,7 +48,19 @@ def wait_for(condition: Callable[[], object], what: str) -> None:
         time.sleep(0.5)
 
 
+def free_ports() -> Iterator[int]:
+    """Yields ports below the range of outgoing connections, which could take a port before its node opens it."""
+    for port in range(20_000, 32_768):
+        try:
+            socket.create_server((HOST, port)).close()
+        except OSError:
+            continue
+        yield port
+
+
 class Node:
+    ports = free_ports()
+
     def __init__(self, number: int, state: Path, database: servers.Postgres, options: argparse.Namespace) -> None:
         def listener(name: str, **more: object) -> dict[str, object]:
             return {"Bindings": [dict(more, Name=name, Endpoint=f"{HOST}:0", Tls="None")]}
@@ -66,7 +79,7 @@ class Node:
             "Imap": {**listener("imap"), "LoginType": "PlainTextLogin"},
             "Outbound": {"Resolvers": [f"{HOST}:{servers.search.free_port()}"]},
             "BackPressure": {"MaxTurnDelay": "00:00:00", "MaxCommitDelay": "00:00:00", "MinFreeDisk": 0},
-            "Cluster": {"Endpoint": f"{HOST}:{servers.search.free_port()}",
+            "Cluster": {"Endpoint": f"{HOST}:{next(self.ports)}",
                         "LeaseDuration": f"00:00:{options.lease:06.3f}"},
             "Http": {"Endpoint": f"{HOST}:0"},
             "Log": {"Format": "Text"}}}))
