@@ -463,14 +463,17 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
                     Commands.Fetch.Execute(this, run);
                 }
             },
-            () =>
-            {
-                foreach (var tag in run.Tags)
-                {
-                    Tag = tag;
-                    TryLater();
-                }
-            });
+            () => TryLater(run));
+    }
+
+    /// <summary>Fails each command of the run under its own tag.</summary>
+    internal void TryLater(FetchRun run)
+    {
+        foreach (var tag in run.Tags)
+        {
+            Tag = tag;
+            TryLater();
+        }
     }
 
     private void Deny(object answer)

@@ -85,11 +85,14 @@ public sealed class FetchRunTests
         Assert.Equal("* 1 EXPUNGE\r\na OK FETCH completed\r\nb OK FETCH completed\r\n", Responses());
     }
 
-    [Fact]
-    public void Each_command_of_a_run_fails_when_the_folder_cannot_be_read()
+    [Theory]
+    [InlineData(true, typeof(ImapEffect.Refresh))]
+    [InlineData(false, typeof(ImapEffect.Fetch))]
+    public void Each_command_of_a_run_fails_when_the_folder_or_a_message_cannot_be_read(bool hasNews, Type failing)
     {
-        _session.HasNews = true;
+        _session.HasNews = hasNews;
         Take(First, Second);
+        Assert.IsType(failing, Assert.Single(_effects));
         _session.Unavailable(_effects);
 
         Assert.Equal("a NO [UNAVAILABLE] Try again later\r\nb NO [UNAVAILABLE] Try again later\r\n", Responses());

@@ -29,7 +29,9 @@ internal static class Fetch
         var view = session.Selection!.View;
         var fetch = EffectOf(
             session, run.Plan, [.. run.Uids.Select(view.IndexOf).Where(static index => index >= 0)]);
-        session.Ask(fetch, fetched =>
+        session.Ask(fetch, ReplyToEach, () => session.TryLater(run));
+
+        void ReplyToEach(Fetched fetched)
         {
             for (var i = 0; i < run.Tags.Length; i++)
             {
@@ -39,7 +41,7 @@ internal static class Fetch
                     session, new(Only(uid, fetched.Gone), Downgraded: Only(uid, fetched.Downgraded)),
                     isLast: i == run.Tags.Length - 1);
             }
-        });
+        }
 
         static uint[]? Only(uint uid, IReadOnlyList<uint>? uids) => uids?.Contains(uid) == true ? [uid] : null;
     }
