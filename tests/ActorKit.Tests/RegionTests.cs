@@ -211,21 +211,26 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         {
             var coordinator = await ((ActorRefWithCell)own.One.Region).Underlying.System
                 .ActorSelection("/system/sharding/mailCoordinator/singleton/coordinator").ResolveOne(Timeout);
-            var shards = Enumerable.Range(0, ShardGroup.Count).Select(number => $"{number}").ToList();
-            Task<IActorRef[]> HomesAsync() => Task.WhenAll(shards.Select(async shard =>
+            async Task<IActorRef> HomeAsync(int group)
             {
-                var home = await coordinator.Ask<object>(CoordinatorMessage("GetShardHome", shard), Timeout);
+                var home = await coordinator.Ask<object>(CoordinatorMessage("GetShardHome", group), Timeout);
                 return (IActorRef)home.GetType().GetField("Ref")!.GetValue(home)!;
-            }));
-            var homes = await HomesAsync();
-
-            foreach (var (shard, home) in shards.Zip(homes))
-            {
-                coordinator.Tell(CoordinatorMessage("ShardStopped", shard), home);
             }
 
-            await coordinator.Ask<CurrentRegions>(GetCurrentRegions.Instance, Timeout);
-            Assert.Equal(homes, await HomesAsync());
+            // One group of each node at a time, so that Akka sees no reason to rebalance meanwhile.
+            var groups = Enumerable.Range(0, ShardGroup.Count)
+                .ToLookup(number => own.One.Owns(new ShardGroup(number).Shards[0]));
+            foreach (var (one, two) in groups[true].Zip(groups[false]))
+            {
+                int[] pair = one % 2 == 0 ? [one, two] : [two, one];
+                var homes = await Task.WhenAll(pair.Select(HomeAsync));
+
+                coordinator.Tell(CoordinatorMessage("ShardStopped", pair[0]), homes[0]);
+                coordinator.Tell(CoordinatorMessage("ShardStopped", pair[1]), homes[1]);
+                await coordinator.Ask<CurrentRegions>(GetCurrentRegions.Instance, Timeout);
+
+                Assert.Equal(homes, await Task.WhenAll(pair.Select(HomeAsync)));
+            }
         }
         finally
         {
@@ -234,8 +239,8 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
     }
 
     /// <summary>Creates a message of the coordinator's protocol, whose types Akka keeps internal.</summary>
-    private static object CoordinatorMessage(string name, string shard) => Activator.CreateInstance(
-        typeof(ShardRegion).Assembly.GetType($"Akka.Cluster.Sharding.ShardCoordinator+{name}")!, shard)!;
+    private static object CoordinatorMessage(string name, int group) => Activator.CreateInstance(
+        typeof(ShardRegion).Assembly.GetType($"Akka.Cluster.Sharding.ShardCoordinator+{name}")!, $"{group}")!;
 
     private static IEnumerable<int> Unused() => Enumerable.Range(0, 10_000).Select(_ => ++s_unused);
 
