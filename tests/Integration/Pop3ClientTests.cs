@@ -79,8 +79,8 @@ public sealed class Pop3ClientTests(ClientNode fixture) : IClassFixture<ClientNo
             password = {Node.Password(user)}
             [destination]
             type = MDA_external
-            path = /usr/bin/tee
-            arguments = ("-a", "{mailbox}")
+            path = /bin/sh
+            arguments = ("-c", "cat >> {mailbox}; {Getmail.AwaitGetmail}")
             allow_root_commands = true
             [options]
             read_all = false
