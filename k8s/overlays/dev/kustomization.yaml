@@ -7,7 +7,7 @@ resources:
   - ../../base
 images:
   - name: mailcluster
-    newTag: 0.7.0
+    newTag: 0.8.0
 replicas:
   - name: mailcluster
     count: 1
