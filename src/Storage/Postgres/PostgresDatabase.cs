@@ -95,7 +95,8 @@ public sealed class PostgresDatabase
             {
                 try
                 {
-                    await database.InspectAsync(opened, migrates, time, cancellationToken).ConfigureAwait(false);
+                    await database.InspectAsync(opened, migrates, time, logger, cancellationToken)
+                        .ConfigureAwait(false);
                     break;
                 }
                 catch (OldNodesException) when (attempt < ConnectAttempts)
@@ -277,7 +278,7 @@ public sealed class PostgresDatabase
         };
 
     private async Task InspectAsync(
-        NpgsqlConnection connection, bool migrates, TimeProvider time, CancellationToken cancellationToken)
+        NpgsqlConnection connection, bool migrates, TimeProvider time, ILogger log, CancellationToken cancellationToken)
     {
         await using (var command = new NpgsqlCommand(
             "SELECT current_setting('server_version_num')::int, current_setting('server_encoding'), "
@@ -311,8 +312,8 @@ public sealed class PostgresDatabase
             return;
         }
 
-        Migrations = await PostgresMigrator.RunAsync(connection, Place, time.GetUtcNow(), cancellationToken)
-            .ConfigureAwait(false);
+        Migrations = await new PostgresMigrator(connection, Place, time.GetUtcNow(), log)
+            .RunAsync(MigrationScript.ReadAll(), cancellationToken).ConfigureAwait(false);
         _schema = await Sql.ScalarAsync<string>(
             connection, "SELECT quote_ident(nspname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
                 + "WHERE c.oid = 'schema_version'::regclass", cancellationToken).ConfigureAwait(false);

@@ -49,6 +49,30 @@ internal static partial class PostgresLog
     [LoggerMessage(3400, LogLevel.Warning, "{Warning}")]
     public static partial void TooFewConnections(ILogger logger, string warning);
 
+    [LoggerMessage(3401, LogLevel.Warning,
+        "{Migration} is waiting for a table that another session has locked, and will retry. "
+            + "Oldest open transactions: {Transactions}")]
+    public static partial void MigrationWaits(ILogger logger, string migration, string transactions);
+
+    [LoggerMessage(3402, LogLevel.Information,
+        "{Migration} is still running. An index build also waits for older transactions, such as that of pg_dump.")]
+    public static partial void MigrationRuns(ILogger logger, string migration);
+
+    [LoggerMessage(3403, LogLevel.Information, "Waiting for another node to finish migrating the database {Place}")]
+    public static partial void AnotherNodeMigrates(ILogger logger, string place);
+
+    [LoggerMessage(3404, LogLevel.Warning,
+        "The database refuses new connections, so this node shares those that are open: {Fault}")]
+    public static partial void ConnectionsRefused(ILogger logger, string fault);
+
+    [LoggerMessage(3405, LogLevel.Error,
+        "The database refuses this node's login: {Fault}. Update the password file, or change the password in "
+            + "Store.ConnectionString and reload.")]
+    public static partial void LoginRefused(ILogger logger, string fault);
+
+    [LoggerMessage(3406, LogLevel.Information, "The database accepts new connections again")]
+    public static partial void ConnectionsAccepted(ILogger logger);
+
     [LoggerMessage(3090, LogLevel.Debug,
         "Cluster change notifications are interrupted. Polling still detects changes: {Fault}")]
     public static partial void ClusterFeedBroke(ILogger log, string fault);

@@ -1,17 +1,18 @@
+using System.Collections.Immutable;
 using System.Globalization;
-using System.Reflection;
+using Microsoft.Extensions.Logging;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Applies the pending SQL migrations in order, in one transaction. Nodes that start at the same time wait for each
-/// other.
+/// Applies the pending SQL migrations in order: those up to version 0.7.0 in one transaction, and each later one as an
+/// <see cref="OnlineMigration"/>. Nodes that start at the same time wait for each other.
 /// </summary>
-internal static class PostgresMigrator
+internal sealed class PostgresMigrator(NpgsqlConnection connection, string place, DateTimeOffset now, ILogger log)
 {
-    /// <summary>The migration lock. Its first key is one higher than that of the node locks.</summary>
-    public const string Lock = "pg_advisory_xact_lock(1296651592, 1)";
+    /// <summary>The keys of the migration lock. The first is one higher than that of the node locks.</summary>
+    private const string LockKeys = "1296651592, 1";
 
     /// <summary>The migration that created the node table.</summary>
     private const int FirstWithNodes = 5;
@@ -37,44 +38,99 @@ internal static class PostgresMigrator
     /// <summary>After this many attempts the migration fails with an error about the locked table.</summary>
     private const int TriesMax = 300;
 
-    public static int NewestVersion => Scripts()[^1].Version;
+    private static readonly TimeSpan LockPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
 
+    public static int NewestVersion => MigrationScript.ReadAll()[^1].Version;
+
+    /// <summary>If this fails, close the connection, which releases the migration lock.</summary>
     /// <returns>The number of scripts applied.</returns>
     /// <exception cref="OldNodesException">Nodes of an incompatible older version are running.</exception>
     /// <exception cref="StoreOpenException">
     /// The schema is newer than this program, or the database belongs to another program.
     /// </exception>
-    public static async Task<int> RunAsync(
-        NpgsqlConnection connection, string place, DateTimeOffset now, CancellationToken cancellationToken)
+    public async Task<int> RunAsync(ImmutableArray<MigrationScript> scripts, CancellationToken cancellationToken)
     {
-        for (var tries = 1; ; tries++)
+        await LockAsync(cancellationToken).ConfigureAwait(false);
+        var present = 0;
+        await RetryAsync(
+            "The migration",
+            async () => present = await RunBlockingAsync(scripts, cancellationToken).ConfigureAwait(false),
+            cancellationToken).ConfigureAwait(false);
+        foreach (var script in scripts.Where(script => script.IsOnline && script.Version > present))
+        {
+            await RetryAsync(
+                $"Migration {script.Name}",
+                () => OnlineMigration.ApplyAsync(connection, script, Record(script), cancellationToken),
+                cancellationToken).ConfigureAwait(false);
+        }
+
+        await ExecuteAsync(
+            connection, "SELECT pg_advisory_unlock_all(); SET idle_session_timeout = 0", cancellationToken)
+            .ConfigureAwait(false);
+        return scripts.Count(script => script.Version > present);
+    }
+
+    /// <summary>
+    /// Polls, because a statement that waits for the lock has a snapshot, and the holder's concurrent index build would
+    /// wait for that in turn. The idle timeout releases the lock of a node whose machine has died.
+    /// </summary>
+    private async Task LockAsync(CancellationToken cancellationToken)
+    {
+        const string TryLock =
+            $"SELECT pg_try_advisory_lock({LockKeys}), set_config('idle_session_timeout', '60s', false)";
+        for (var tries = 0; await ScalarAsync(connection, TryLock, cancellationToken).ConfigureAwait(false) is false;)
+        {
+            if (++tries % (int)(LogInterval / LockPause) == (int)(Pause / LockPause))
+            {
+                PostgresLog.AnotherNodeMigrates(log, place);
+            }
+
+            await Task.Delay(LockPause, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task RetryAsync(string step, Func<Task> run, CancellationToken cancellationToken)
+    {
+        for (var tries = 0; tries < TriesMax; tries++)
         {
             try
             {
-                return await RunOnceAsync(connection, place, now, cancellationToken).ConfigureAwait(false);
+                var running = run();
+                while (await Task.WhenAny(running, Task.Delay(LogInterval, CancellationToken.None))
+                    .ConfigureAwait(false) != running)
+                {
+                    PostgresLog.MigrationRuns(log, step);
+                }
+
+                await running.ConfigureAwait(false);
+                return;
             }
             catch (PostgresException e) when (
                 e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected)
             {
-                if (tries == TriesMax)
+                if (tries % (int)(LogInterval / Pause) == 0)
                 {
-                    throw new StoreOpenException(
-                        $"The schema of the database {place} cannot be upgraded: another program has kept a table "
-                        + "locked for ten minutes (see pg_locks).");
+                    var open = await OpenTransaction.ListAsync(new PostgresQueries(connection, cancellationToken))
+                        .ConfigureAwait(false);
+                    PostgresLog.MigrationWaits(log, step, open.Count > 0 ? string.Join(", ", open.Take(3)) : "none");
                 }
 
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
             }
         }
+
+        throw new StoreOpenException(
+            $"The schema of the database {place} cannot be upgraded: another program has kept a table "
+            + "locked for ten minutes (see pg_locks).");
     }
 
-    private static async Task<int> RunOnceAsync(
-        NpgsqlConnection connection, string place, DateTimeOffset now, CancellationToken cancellationToken)
+    /// <returns>The version that the schema had before.</returns>
+    private async Task<int> RunBlockingAsync(
+        ImmutableArray<MigrationScript> scripts, CancellationToken cancellationToken)
     {
-        var scripts = Scripts();
         await using var transaction =
             await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        _ = await ScalarAsync(connection, $"SELECT {Lock}", cancellationToken).ConfigureAwait(false);
         await ExecuteAsync(connection, ShortWaits, cancellationToken).ConfigureAwait(false);
         await RefuseForeignAsync(connection, place, cancellationToken).ConfigureAwait(false);
         await ExecuteAsync(
@@ -96,40 +152,30 @@ internal static class PostgresMigrator
 
         if (present is >= FirstWithNodes and < NewLinks)
         {
-            await RefuseBesideOldNodesAsync(connection, place, cancellationToken).ConfigureAwait(false);
+            await RefuseBesideOldNodesAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        var applied = 0;
-        foreach (var (version, name, sql) in scripts)
+        foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > present))
         {
-            if (version > present)
-            {
-                await ExecuteAsync(connection, sql, cancellationToken).ConfigureAwait(false);
-                await using var insert = new NpgsqlCommand(
-                    "INSERT INTO schema_version (version, name, applied) VALUES ($1, $2, $3)", connection)
-                {
-                    Parameters =
-                    {
-                        new() { Value = version }, new() { Value = name },
-                        new() { Value = now.ToUnixTimeMilliseconds() },
-                    },
-                };
-                _ = await insert.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
-                applied++;
-            }
+            await ExecuteAsync(connection, script.Text, cancellationToken).ConfigureAwait(false);
+            await ExecuteAsync(connection, Record(script), cancellationToken).ConfigureAwait(false);
         }
 
         _ = await DomainFolds.RenewAsync(new PostgresQueries(connection, cancellationToken)).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
-        return applied;
+        return present;
     }
+
+    private string Record(MigrationScript script) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"INSERT INTO schema_version (version, name, applied) "
+            + $"VALUES ({script.Version}, '{script.Name}', {now.ToUnixTimeMilliseconds()})");
 
     /// <summary>
     /// Refuses to migrate while old nodes are running, so that they can still be restarted. The node table is locked
     /// first, so no node can join between the check and the migration.
     /// </summary>
-    private static async Task RefuseBesideOldNodesAsync(
-        NpgsqlConnection connection, string place, CancellationToken cancellationToken)
+    private async Task RefuseBesideOldNodesAsync(CancellationToken cancellationToken)
     {
         await ExecuteAsync(connection, "LOCK TABLE node IN EXCLUSIVE MODE", cancellationToken).ConfigureAwait(false);
         if (await ScalarAsync(
@@ -164,24 +210,6 @@ internal static class PostgresMigrator
                 : $"The database {place} has no schema in the search_path that the user can access. "
                     + "Create one, or set search_path for the user.");
         }
-    }
-
-    private static List<(int Version, string Name, string Sql)> Scripts()
-    {
-        const string Folder = "Postgres/";
-        var assembly = Assembly.GetExecutingAssembly();
-        var scripts = new List<(int Version, string Name, string Sql)>();
-        foreach (var resource in assembly.GetManifestResourceNames().Order(StringComparer.Ordinal))
-        {
-            if (resource.StartsWith(Folder, StringComparison.Ordinal))
-            {
-                var name = Path.GetFileNameWithoutExtension(resource[Folder.Length..]);
-                using var reader = new StreamReader(assembly.GetManifestResourceStream(resource)!);
-                scripts.Add((int.Parse(name[..4], CultureInfo.InvariantCulture), name, reader.ReadToEnd()));
-            }
-        }
-
-        return scripts;
     }
 
     private static async Task ExecuteAsync(

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Storage.Postgres;
 using MailCluster.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Xunit;
 
@@ -41,7 +42,7 @@ public sealed class PostgresMigrationTests
         await using var newNode = await OpenAsync(database);
         await RunAsync(oldNode, $"BEGIN; LOCK TABLE {table} IN {mode} MODE");
 
-        var migrating = PostgresMigrator.RunAsync(newNode, "test", DateTimeOffset.UnixEpoch, Token);
+        var migrating = MigrateAsync(newNode);
         object? created;
         while ((created = await RunAsync(observer, CreatedByWaiter)) is null)
         {
@@ -68,7 +69,7 @@ public sealed class PostgresMigrationTests
 
         Assert.Equal(
             PostgresMigrator.NewestVersion - ReleasedSchema,
-            await PostgresMigrator.RunAsync(connection, "test", DateTimeOffset.UnixEpoch, Token));
+            await MigrateAsync(connection));
     }
 
     [Fact]
@@ -86,10 +87,14 @@ public sealed class PostgresMigrationTests
         const string IsValid = "SELECT indisvalid FROM pg_index WHERE indexrelid = 'message_folder'::regclass";
         Assert.Equal(false, await RunAsync(connection, IsValid));
 
-        await PostgresMigrator.RunAsync(connection, "test", DateTimeOffset.UnixEpoch, Token);
+        await MigrateAsync(connection);
 
         Assert.Equal(true, await RunAsync(connection, IsValid));
     }
+
+    private static Task<int> MigrateAsync(NpgsqlConnection connection) =>
+        new PostgresMigrator(connection, "test", DateTimeOffset.UnixEpoch, NullLogger.Instance)
+            .RunAsync(MigrationScript.ReadAll(), Token);
 
     private static async Task<string> NewReleasedDatabaseAsync()
     {
