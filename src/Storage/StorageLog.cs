@@ -4,6 +4,10 @@ namespace MailCluster.Storage;
 
 internal static partial class StorageLog
 {
+    [LoggerMessage(2232, LogLevel.Warning,
+        "{Units} write batches failed because another transaction kept their rows locked. Check pg_stat_activity.")]
+    public static partial void LockedTooLong(ILogger logger, int units);
+
     [LoggerMessage(2200, LogLevel.Information,
         "Store opened in {DataDirectory}: SQLite {Version}, {Migrations} migrations applied")]
     public static partial void Opened(ILogger logger, string dataDirectory, string version, int migrations);

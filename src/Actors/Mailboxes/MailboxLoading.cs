@@ -37,7 +37,7 @@ internal sealed class MailboxLoading(
         dependencies.Outstanding.Held(mailbox)?.TryGiveUp();
         dependencies.Metrics.Fenced();
         dependencies.Outstanding.Begin(mailbox);
-        _fence = new CommitUnit(1);
+        _fence = new CommitUnit(1) { FenceOf = mailbox };
         if (_fence.Contribute(dependencies.Committer, participant))
         {
             return true;
@@ -49,7 +49,7 @@ internal sealed class MailboxLoading(
     }
 
     /// <summary>
-    /// Starts the load if this write batch was the fence. All write batches queued before it have then ended too.
+    /// Starts the load if this write batch was the fence. The mailbox's earlier writes have then ended too.
     /// </summary>
     public void Pass(CommitUnit unit, IActorRef self)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Storage;
@@ -119,6 +120,12 @@ public sealed class CommitUnit
     /// the shards under that epoch (invariant I3). The list is stable once <see cref="IsComplete"/> is true.
     /// </summary>
     public IReadOnlyList<ShardEpoch> Guards => _guards;
+
+    /// <summary>Set for an empty write batch that must end after all earlier writes to this mailbox.</summary>
+    internal MailboxId? FenceOf { get; init; }
+
+    /// <summary>The place in the commit queue. Only a store that lets write batches overtake sets it.</summary>
+    internal long Sequence { get; set; }
 
     /// <summary>
     /// Adds one contributor's writes. Returns false if the commit queue was full or the write batch has already failed;

@@ -1,5 +1,6 @@
 using System.Data;
 using System.Globalization;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using Npgsql;
 
@@ -26,6 +27,17 @@ internal abstract record CommitAttempt
 
     /// <summary>The transaction conflicted with another one and can be retried.</summary>
     public sealed record Again(string Reason) : CommitAttempt;
+
+    /// <summary>Another transaction holds a lock that this one needs.</summary>
+    /// <param name="IsOnRow">False if it may be the lock of the node or of a table, which all writes need.</param>
+    public sealed record Locked(string Reason, bool IsOnRow) : CommitAttempt;
+
+    /// <summary>These sending limits have room only if other running commits fail.</summary>
+    public sealed record Undecided(HashSet<long> Counters) : CommitAttempt
+    {
+        public bool Concerns(CommitUnit unit) =>
+            unit.Operations.OfType<StoreOperation.CountSent>().Any(sent => Counters.Contains(sent.User.Value));
+    }
 
     /// <summary>Nothing was written.</summary>
     public sealed record Failed(string Reason, bool IsOutOfSpace = false) : CommitAttempt;
@@ -208,6 +220,24 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         }
     }
 
+    /// <summary>Returns the write batches that are known to need a locked row. After an error, none is known.</summary>
+    public async Task<HashSet<CommitUnit>> FindLockedAsync(IReadOnlyList<CommitUnit> units)
+    {
+        try
+        {
+            return _connection is null ? [] : await LockProbe.FindAsync(_connection, units).ConfigureAwait(false);
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            if (_connection!.FullState != ConnectionState.Open)
+            {
+                await CloseAsync().ConfigureAwait(false);
+            }
+
+            return [];
+        }
+    }
+
     public async Task CloseAsync()
     {
         if (_connection is { } connection)
@@ -244,6 +274,12 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         PostgresErrors.NodeLost => new CommitAttempt.NodeLost(),
         PostgresErrors.ShardsLost => new CommitAttempt.ShardsLost([.. error.MessageText.Split(' ').Select(Parse)]),
         PostgresErrors.LaneLost => new CommitAttempt.Unknown(error.MessageText),
+        PostgresErrors.CountsUndecided => new CommitAttempt.Undecided(
+            [.. error.MessageText.Split(' ').Select(static id => long.Parse(id, CultureInfo.InvariantCulture))]),
+
+        // The wait for a row has a context, such as "while updating tuple".
+        PostgresErrorCodes.LockNotAvailable =>
+            new CommitAttempt.Locked(PostgresErrors.Text(error), IsOnRow: error.Where is not null),
         _ when PostgresErrors.IsOutOfSpace(error) => new CommitAttempt.Failed(PostgresErrors.Text(error), true),
         _ when PostgresErrors.IsPassing(error) => new CommitAttempt.Again(PostgresErrors.Text(error)),
         _ when PostgresErrors.IsOfWriter(error) => new CommitAttempt.Refused(error.MessageText),

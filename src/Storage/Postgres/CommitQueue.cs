@@ -36,6 +36,7 @@ internal sealed class CommitQueue : ICommitter
         ArgumentOutOfRangeException.ThrowIfLessThan(options.CommitConnections, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.CommitConnections, LanesMax);
         _metrics = metrics;
+        Blocked = new BlockedWrites(options, time);
         _pace = new CommitPace(time);
         _paceTimer = time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _octetsMax = options.LaneOctetsMax;
@@ -49,7 +50,10 @@ internal sealed class CommitQueue : ICommitter
         _allLanes = (uint)((1UL << _lanes.Length) - 1);
     }
 
-    public long Octets => Volatile.Read(ref _octets);
+    /// <summary>The write batches that have left their lanes. They still count against the queue's limits.</summary>
+    public BlockedWrites Blocked { get; }
+
+    public long Octets => Volatile.Read(ref _octets) + Blocked.Octets;
 
     public bool IsClosed => Volatile.Read(ref _closed);
 
@@ -61,7 +65,8 @@ internal sealed class CommitQueue : ICommitter
         lock (_gate)
         {
             // A write batch that is larger than the limit would never fit, so it is accepted when the queue is empty.
-            if (_closed || _units >= _unitsMax || (_octets + weight > _octetsMax && _units > 0))
+            var units = _units + Blocked.Count;
+            if (_closed || units >= _unitsMax || (Octets + weight > _octetsMax && units > 0))
             {
                 _metrics.LaneFull.Add(1);
                 return false;
@@ -71,7 +76,8 @@ internal sealed class CommitQueue : ICommitter
             _units++;
             _waitingOctets += weight;
             _waitingUnits++;
-            var entry = new CommitEntry(unit, lanes == 0 ? _allLanes : lanes, weight, ++_sequence);
+            unit.Sequence = ++_sequence;
+            var entry = new CommitEntry(unit, lanes == 0 ? _allLanes : lanes, weight);
             for (var lane = 0; lane < _lanes.Length; lane++)
             {
                 if ((entry.Lanes >> lane & 1) != 0)
@@ -304,7 +310,7 @@ internal sealed class CommitQueue : ICommitter
         for (var lane = 0; lane < _lanes.Length; lane++)
         {
             if ((mine >> lane & 1) != 0 && _lanes[lane].Waiting.TryPeek(out var head)
-                && (next is null || head.Sequence < next.Sequence) && CanGo(head, mine))
+                && (next is null || head.Unit.Sequence < next.Unit.Sequence) && CanGo(head, mine))
             {
                 next = head;
             }
@@ -418,4 +424,4 @@ internal sealed class CommitQueue : ICommitter
 
 /// <summary>A write batch in the queue.</summary>
 /// <param name="Lanes">A bit mask of the lanes in which the write batch is queued.</param>
-internal sealed record CommitEntry(CommitUnit Unit, uint Lanes, long Weight, long Sequence);
+internal sealed record CommitEntry(CommitUnit Unit, uint Lanes, long Weight);

@@ -13,8 +13,10 @@ internal static class CommitSql
     public const string NodeLocks = "1296651591";
 
     // A node that takes over holds this lock exclusively, and so waits for the last commit of the old owner. The check
-    // is a separate statement so that its snapshot is taken after the lock is granted.
-    public const string Lock = $"SELECT pg_advisory_xact_lock_shared({NodeLocks}, $1)";
+    // is a separate statement so that its snapshot is taken after the lock is granted. All other locks get a short
+    // timeout, because many tenants share the transaction; see BlockedWrites.
+    public const string Lock =
+        $"SELECT pg_advisory_xact_lock_shared({NodeLocks}, $1), set_config('lock_timeout', '100', true)";
 
     public const string Check =
         "SELECT CASE WHEN NOT EXISTS (SELECT FROM node WHERE id = $1 AND incarnation = $2 AND state <> 3) "
@@ -153,27 +155,6 @@ internal static class CommitSql
     public const string MarkSpooled =
         "UPDATE spool s SET marks = (s.marks & ~u.removed) | u.added FROM (SELECT unnest($1::bigint[]) AS id, "
         + "unnest($2::int[]) AS added, unnest($3::int[]) AS removed) u WHERE s.id = u.id";
-
-    // The accounts stay locked until the commit, which serializes the counting when a user sends through several nodes.
-    // Locking in id order prevents deadlocks. This is a separate statement so that the next one sees all earlier
-    // commits (PostgreSQL, "Read Committed Isolation Level", §13.2.1).
-    public const string HoldSenders = "SELECT FROM account WHERE id = ANY ($1) ORDER BY id FOR NO KEY UPDATE";
-
-    // A tenant's counter has a negative id and no row to lock. Tenants are always locked after the accounts.
-    public const string HoldSendingTenants =
-        "SELECT pg_advisory_xact_lock(id) FROM (SELECT id FROM unnest($1::bigint[]) id WHERE id < 0 ORDER BY id) t";
-
-    public const string CountSent =
-        "WITH u AS (SELECT unnest($1::bigint[]) AS account, unnest($2::bigint[]) AS hour, "
-        + "unnest($3::bigint[]) AS recipients, unnest($4::bigint[]) AS hour_most, unnest($5::bigint[]) AS day_most), "
-        + "counted AS (INSERT INTO sent_recipients AS s (account, hour, recipients) "
-        + "SELECT account, hour, recipients FROM u ORDER BY account "
-        + "ON CONFLICT (account, hour) DO UPDATE SET recipients = s.recipients + EXCLUDED.recipients) "
-        + "SELECT CASE WHEN bool_or(b.in_hour > u.hour_most OR b.in_day > u.day_most) "
-        + $"THEN refuse('MC003', '{OutboundSql.OverLimit}') END FROM u CROSS JOIN LATERAL ("
-        + "SELECT coalesce(sum(s.recipients) FILTER (WHERE s.hour = u.hour), 0) AS in_hour, "
-        + "coalesce(sum(s.recipients), 0) AS in_day FROM sent_recipients s "
-        + "WHERE s.account = u.account AND s.hour BETWEEN u.hour - 23 AND u.hour) b";
 
     // Every body that loses a reference is marked, even if it has others. Two transactions that concurrently remove the
     // last two references cannot see each other's removal. The sweeper checks again before it deletes.

@@ -79,12 +79,7 @@ internal sealed class CommitStatements : IDisposable
                 CommitSql.RaiseOldest, List(c.RaiseMailbox), List(c.RaiseFolder), List(c.RaiseOldest),
                 List(c.RaiseNumber))),
             (() => c.Discard.Count > 0, Command(CommitSql.Discard, List(c.Discard))),
-            (() => c.SentAccount.Count > 0, Command(CommitSql.HoldSenders, List(c.SentAccount))),
-            (() => c.SentAccount.Exists(static id => id < 0), Command(
-                CommitSql.HoldSendingTenants, List(c.SentAccount))),
-            (() => c.SentAccount.Count > 0, Command(
-                CommitSql.CountSent, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients),
-                List(c.SentHourMax), List(c.SentDayMax))),
+            .. CountSent(c),
         ];
         _trimRemoved = Command(CommitSql.TrimRemoved, List(c.RemovalMailbox), Value(options.Removed.OctetsMax), Now());
         _writeToken = Command(CommitSql.Token, Node(), Value(lane), _token, _looked);
@@ -163,6 +158,17 @@ internal sealed class CommitStatements : IDisposable
     }
 
     public void Dispose() => _batch.Dispose();
+
+    private static (Func<bool>, NpgsqlBatchCommand)[] CountSent(CommitColumns c) =>
+    [
+        (() => c.SentAccount.Count > 0, Command(SentSql.HoldSenders, List(c.SentAccount))),
+        (() => c.SentAccount.Exists(static id => id < 0), Command(SentSql.HoldTenants, List(c.SentAccount))),
+        (() => c.SentAccount.Count > 0, Command(SentSql.Announce, List(c.SentAccount), List(c.SentRecipients))),
+        (() => c.SentAccount.Count > 0, Command(SentSql.ReadAnnounced, List(c.SentAccount))),
+        (() => c.SentAccount.Count > 0, Command(
+            SentSql.Count, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients), List(c.SentHourMax),
+            List(c.SentDayMax))),
+    ];
 
     private static NpgsqlBatchCommand InsertMessages(CommitColumns c) => Command(
         CommitSql.InsertMessages, List(c.MessageMailbox), List(c.MessageNumber), List(c.MessageFolder),

@@ -37,6 +37,8 @@ internal sealed class LaneWriter(
     /// <summary>The number of commits known to be durable, including earlier runs of the node. Thread-safe.</summary>
     public long Position => connection.Position;
 
+    private BlockedWrites Blocked => dependencies.Queue.Blocked;
+
     // While the database is unavailable, write batches fail fast during the backoff. Otherwise every write batch is
     // attempted.
     private bool IsPausing =>
@@ -79,33 +81,57 @@ internal sealed class LaneWriter(
         while (true)
         {
             await TakeOverAsync().ConfigureAwait(false);
-            while (Volatile.Read(ref _taking) is null && queue.TryTake(
-                lane, dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken,
-                out var claimed))
+            var hasWritten = queue.TryTake(
+                lane, dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken, out var claimed);
+            if (hasWritten)
             {
-                await WriteTakenAsync().ConfigureAwait(false);
+                await WriteTakenAsync(isRetry: false).ConfigureAwait(false);
                 queue.Release(claimed, _taken.Count);
                 _taken.Clear();
             }
 
-            if (Volatile.Read(ref _taking) is not null)
+            hasWritten |= Blocked.Count > 0 && await RetryBlockedAsync().ConfigureAwait(false);
+            if (hasWritten || Volatile.Read(ref _taking) is not null)
             {
                 continue;
             }
 
-            if (queue.IsClosed)
+            if (queue.IsClosed && Blocked.Count == 0)
             {
                 return;
             }
 
             // While writes fail there may be no mail to show that they work again, so the writer probes.
-            var timeout = _fault is null ? Timeout.InfiniteTimeSpan : Pause();
+            var timeout = Blocked.Count > 0 ? BlockedWrites.RetryInterval
+                : _fault is null ? Timeout.InfiniteTimeSpan : Pause();
             await queue.WaitAsync(lane, timeout).ConfigureAwait(false);
             if (_fault is not null && Pause() == TimeSpan.Zero)
             {
                 await WriteAsync([]).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <returns>False if no blocked write batch is due, or if another writer is retrying them.</returns>
+    private async Task<bool> RetryBlockedAsync()
+    {
+        if (Blocked.BeginRetry() is not { } due)
+        {
+            return false;
+        }
+
+        var locked = await connection.FindLockedAsync(due).ConfigureAwait(false);
+        _taken.AddRange(Blocked.Narrow(Blocked.Keep(due, locked.Contains))
+            .Select(static unit => new CommitEntry(unit, Lanes: 0, unit.Weight)));
+        await WriteTakenAsync(isRetry: true).ConfigureAwait(false);
+        _taken.Clear();
+        if (Blocked.EndRetry(dependencies.Queue.IsClosed) is [_, ..] overdue)
+        {
+            StorageLog.LockedTooLong(dependencies.Log, overdue.Count);
+            Fail(overdue);
+        }
+
+        return true;
     }
 
     private async Task TakeOverAsync()
@@ -124,7 +150,7 @@ internal sealed class LaneWriter(
     }
 
     /// <summary>Commits the dequeued write batches in order, with as many in each transaction as it can hold.</summary>
-    private async Task WriteTakenAsync()
+    private async Task WriteTakenAsync(bool isRetry)
     {
         var at = 0;
         while (at < _taken.Count)
@@ -162,7 +188,10 @@ internal sealed class LaneWriter(
                 await WriteAsync([.. _units], isBuilt: true).ConfigureAwait(false);
             }
 
-            dependencies.Queue.Ended(octets, at - from);
+            if (!isRetry)
+            {
+                dependencies.Queue.Ended(octets, at - from);
+            }
         }
     }
 
@@ -173,21 +202,32 @@ internal sealed class LaneWriter(
     /// <param name="isBuilt">True if the write batches have already been added to the transaction.</param>
     private async Task WriteAsync(IReadOnlyList<CommitUnit> units, bool isBuilt = false)
     {
+        var free = Blocked.KeepFollowers(units);
+        if (free.Count == 0 && units.Count > 0)
+        {
+            return;
+        }
+
         if (dependencies.Availability is { IsNodeLost: true } or { IsUnreachable: true } or { IsRolledBack: true })
         {
             // Restarts the backoff, so that the next probe does not run at once.
             _failedAt = dependencies.Time.GetTimestamp();
-            Fail(units);
-            return;
+            Fail(free);
         }
-
-        if (IsPausing)
+        else if (IsPausing)
         {
-            Fail(units);
-            return;
+            Fail(free);
         }
+        else
+        {
+            await CommitAsync(free, isBuilt && free.Count == units.Count).ConfigureAwait(false);
+        }
+    }
 
-        for (var attempts = 1; ; attempts++)
+    private async Task CommitAsync(IReadOnlyList<CommitUnit> units, bool isBuilt)
+    {
+        var (began, conflicts) = (Blocked.Now, 0);
+        while (true)
         {
             if (await connection.OpenAsync().ConfigureAwait(false) is { } fault)
             {
@@ -198,7 +238,7 @@ internal sealed class LaneWriter(
             }
 
             var attempt = await AttemptAsync(units, isBuilt).ConfigureAwait(false);
-
+            var count = units.Count;
             switch (attempt)
             {
                 case CommitAttempt.Committed:
@@ -209,18 +249,23 @@ internal sealed class LaneWriter(
                     return;
                 case CommitAttempt.ShardsLost lost:
                     units = FailLost(units, lost.Shards);
-                    isBuilt = false;
-                    if (units.Count == 0)
-                    {
-                        return;
-                    }
-
+                    break;
+                case CommitAttempt.Undecided undecided:
+                    units = Blocked.Keep(units, undecided.Concerns);
+                    break;
+                case CommitAttempt.Locked locked
+                    when (!locked.IsOnRow || count == 0) && Blocked.IsOverdue(began, dependencies.Queue.IsClosed):
+                    Failing(locked.Reason, isUnavailable: false);
+                    Fail(units);
+                    return;
+                case CommitAttempt.Locked locked when count > 0:
+                    units = await SetAsideAsync(units, locked).ConfigureAwait(false);
                     break;
                 case CommitAttempt.NodeLost:
                     dependencies.Availability.NodeLost();
                     Fail(units);
                     return;
-                case CommitAttempt.Again again when attempts >= AttemptsMax:
+                case CommitAttempt.Again again when ++conflicts >= AttemptsMax:
                     Failing(again.Reason, isUnavailable: false);
                     Fail(units);
                     return;
@@ -230,7 +275,26 @@ internal sealed class LaneWriter(
                     Fail(units);
                     return;
             }
+
+            isBuilt = units.Count == count;
+            if (!isBuilt && units.Count == 0)
+            {
+                return;
+            }
         }
+    }
+
+    /// <summary>Returns the write batches to try again at once. Those that need a locked row wait apart.</summary>
+    private async Task<List<CommitUnit>> SetAsideAsync(IReadOnlyList<CommitUnit> units, CommitAttempt.Locked attempt)
+    {
+        var locked = await connection.FindLockedAsync(units).ConfigureAwait(false);
+        if (locked.Count > 0 || !attempt.IsOnRow)
+        {
+            return Blocked.Keep(units, locked.Contains);
+        }
+
+        Blocked.KeepAll(units);
+        return [];
     }
 
     private async Task<CommitAttempt> AttemptAsync(IReadOnlyList<CommitUnit> units, bool isBuilt)

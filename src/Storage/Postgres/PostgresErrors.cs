@@ -18,6 +18,11 @@ internal static class PostgresErrors
     /// </summary>
     public const string LaneLost = "MC004";
 
+    /// <summary>
+    /// Raised by our own SQL when running commits decide whether recipients fit. The message lists the counters.
+    /// </summary>
+    public const string CountsUndecided = "MC005";
+
     private const string RowsDiffer = "MC003";
 
     /// <summary>True if the error was caused by the data that was written, not by the database.</summary>

@@ -58,6 +58,9 @@ public sealed record PostgresStoreOptions
     /// <summary>A node turns this off, because it runs the store's jobs together with its others.</summary>
     internal bool RunsOwnJobs { get; init; } = true;
 
+    /// <summary>How long a write batch or a directory change waits for a lock before it fails.</summary>
+    internal TimeSpan LockWaitMax { get; init; } = TimeSpan.FromMinutes(1);
+
     internal SweepOptions Sweeps =>
         new(SweepInterval, Removed.MessagesFor, UnreferencedFor, StagedFor, ImportMarksFor);
 

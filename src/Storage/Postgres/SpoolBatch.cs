@@ -92,6 +92,11 @@ internal sealed class SpoolBatch(CommitColumns columns)
         if (!_senders.TryGetValue(sent.User.Value, out var at))
         {
             at = columns.SentAccount.Count;
+            if (at == SentSql.CountersMax)
+            {
+                return "too many senders are counted in one transaction";
+            }
+
             _senders.Add(sent.User.Value, at);
             columns.SentAccount.Add(sent.User.Value);
             columns.SentHour.Add(hour);

@@ -99,11 +99,22 @@ internal static class OutboundSql
 
     public const string ClearTrouble = "DELETE FROM domain_trouble WHERE domain = $1";
 
+    /// <summary>
+    /// The hour of a row in sent_recipients. A commit that overlaps another one writes a row of its own, with the hour
+    /// in the upper 32 bits and its connection in the lower ones.
+    /// </summary>
+    public const string HourOfRow = "coalesce(nullif(hour >> 32, 0), hour)";
+
     /// <summary>Counts the recipients of account $1 in hour $2, and in the 24 hours that end with it.</summary>
     public const string Sent =
-        "SELECT CAST(coalesce(sum(CASE WHEN hour = $2 THEN recipients ELSE 0 END), 0) AS bigint), "
+        $"SELECT CAST(coalesce(sum(CASE WHEN {HourOfRow} = $2 THEN recipients ELSE 0 END), 0) AS bigint), "
         + "CAST(coalesce(sum(recipients), 0) AS bigint) FROM sent_recipients "
-        + "WHERE account = $1 AND hour BETWEEN $2 - 23 AND $2";
+        + $"WHERE account = $1 AND hour >= $2 - 23 AND {HourOfRow} BETWEEN $2 - 23 AND $2";
+
+    /// <summary>Like <see cref="ForgetSent"/>, for the rows of overlapping commits.</summary>
+    public const string ForgetOverlapping =
+        "DELETE FROM sent_recipients WHERE (account, hour) IN (SELECT account, hour FROM sent_recipients "
+        + "WHERE hour >= 4294967296 AND hour < ($1 << 32) ORDER BY hour LIMIT $2 FOR UPDATE SKIP LOCKED)";
 
     /// <summary>Deletes at most $2 counts from before hour $1.</summary>
     public const string ForgetSent =

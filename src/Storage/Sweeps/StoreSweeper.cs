@@ -107,6 +107,7 @@ internal sealed class StoreSweeper
         [
             (DeleteImportMarks, Before(_options.ImportMarksFor)),
             (OutboundSql.ForgetSent, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
+            (OutboundSql.ForgetOverlapping, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
             (OutboundSql.DeleteDomainFailures, Before(OutboundSql.FailureRetention)),
         ];
         var isMore = false;

@@ -72,7 +72,7 @@ public sealed class PostgresEngine : IStoreEngine
         await using var source = PostgresServer.SourceOf(await ConnectionAsync());
         await using var join = source.CreateCommand(
             "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ($1, nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 4) "
+            + "VALUES ($1, nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 5) "
             + "ON CONFLICT (name) DO UPDATE SET incarnation = EXCLUDED.incarnation, state = 1 "
             + "RETURNING id, incarnation");
         join.Parameters.Add(new NpgsqlParameter { Value = name });

@@ -23,8 +23,11 @@ internal interface ISourceRefSerializer
 /// <param name="cluster">The cluster's id.</param>
 internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSerializer streams)
 {
-    /// <summary>The wire version that this program speaks. Version 4 adds delivery fields and write keys.</summary>
-    public const int Version = 4;
+    /// <summary>
+    /// The wire version that this program speaks. Version 4 adds delivery fields and write keys. Version 5 has the same
+    /// frames, and shows that the node reads the sent counts of overlapping commits.
+    /// </summary>
+    public const int Version = 5;
 
     private readonly uint _cluster =
         BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));
