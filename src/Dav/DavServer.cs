@@ -1,4 +1,5 @@
 using MailCluster.Actors;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars;
 using MailCluster.Calendars.Scheduling;
@@ -6,6 +7,7 @@ using MailCluster.Dav.Http;
 using MailCluster.Dav.Methods;
 using MailCluster.Dav.Reports;
 using MailCluster.Dav.Xml;
+using MailCluster.Shared;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -45,7 +47,7 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
             Name.Dav("no-protected-ace-conflict"), "Share calendars and address books in the web console."))),
     };
 
-    private readonly UserSlots _slots = new(settings.MaxRequestsPerUser);
+    private readonly KeyedSlots<AccountId> _slots = new(settings.MaxRequestsPerUser);
 
     public static DavServer Create(IServiceProvider node, DavSettings settings)
     {
@@ -165,6 +167,7 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         var path = DavPath.Parse(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         var request = new DavRequest(http, path, user, services);
         var name = http.Request.Method;
+        using var share = name == "REPORT" ? new BulkReads(user.Tenant) : null;
         error = await request.IsForeignAsync(path)
                 ? await _slots.RunAsync(user.Account, () => DenyAsync(request), http.RequestAborted)
             : request.Depth < 0 ? DavError.BadRequest("The Depth header must be 0, 1 or infinity.")

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
@@ -24,6 +25,8 @@ internal sealed class MessageSearch(
     /// </summary>
     internal int FewMessages { get; init; } = 8;
 
+    public KeyedSlots<TenantId> Slots { get; } = new(SearchTurn.SlotsPerTenant);
+
     /// <param name="make">
     /// Builds a result from a message's index in the view and the content that was read. For a header search, that may
     /// be only the fields of <see cref="MessageHead"/>.
@@ -40,16 +43,7 @@ internal sealed class MessageSearch(
     {
         var found = ImmutableArray.CreateBuilder<T>();
         var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)min);
-        var ofView = keys.OfView();
-        var indexes = Enumerable.Range(0, view.Count).Where(index =>
-        {
-            if (index % MessagesPerCheck == 0)
-            {
-                deadline.Check();
-            }
-
-            return ofView.Matches(view, index, null);
-        });
+        IEnumerable<int> indexes = await FilterAsync(keys, view, deadline).ConfigureAwait(false);
         if (depth == SearchDepth.View)
         {
             return [.. indexes.Select(index => make(index, null))];
@@ -70,6 +64,7 @@ internal sealed class MessageSearch(
                 await foreach (var (index, text) in isKept
                     ? ReadHeadsAsync(view, some, ahead) : ReadTextsAsync(view, some, depth, ahead))
                 {
+                    await deadline.TakeTurnAsync().ConfigureAwait(false);
                     if (keys.Matches(view, index, deadline.Guard(text)))
                     {
                         found.Add(make(index, text));
@@ -90,6 +85,27 @@ internal sealed class MessageSearch(
         }
 
         return found.DrainToImmutable();
+    }
+
+    /// <summary>Returns the indexes of the messages that the folder view does not rule out.</summary>
+    private static async ValueTask<List<int>> FilterAsync(SearchKey.And keys, FolderView view, SearchDeadline deadline)
+    {
+        var (ofView, indexes) = (keys.OfView(), new List<int>());
+        for (var index = 0; index < view.Count; index++)
+        {
+            if (index % MessagesPerCheck == 0)
+            {
+                await deadline.TakeTurnAsync().ConfigureAwait(false);
+                deadline.Check();
+            }
+
+            if (ofView.Matches(view, index, null))
+            {
+                indexes.Add(index);
+            }
+        }
+
+        return indexes;
     }
 
     /// <summary>Uses the index to find the messages that must be read, and which of them are not indexed yet.</summary>

@@ -4,7 +4,7 @@ namespace MailCluster.Messages;
 
 /// <summary>Stops a SEARCH, SORT or THREAD that takes too long, or whose client has disconnected.</summary>
 /// <param name="gone">Cancelled when the client has closed its side of the connection.</param>
-internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
+internal sealed class SearchDeadline(TimeProvider time, SearchTurn turn, CancellationToken gone)
 {
     public static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(2);
 
@@ -12,6 +12,9 @@ internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
     private static readonly TimeSpan TimeMaxAfterDisconnect = TimeSpan.FromSeconds(2);
 
     private readonly long _started = time.GetTimestamp();
+
+    /// <inheritdoc cref="SearchTurn.RenewAsync"/>
+    public ValueTask TakeTurnAsync() => turn.RenewAsync();
 
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public void Check()

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Text;
@@ -181,8 +182,11 @@ public sealed class PasswordVerifier : IDisposable
 
     /// <summary>Checks an administrator's password in the hashing queue. Returns null if the queue is full.</summary>
     /// <param name="keys">Null if there is no such administrator. The check takes as long then.</param>
-    internal Task<bool>? TryMatchAsync(ScramKeys? keys, string name, string password) =>
-        _lane.TryRun(() => ScramSha256.Matches(keys ?? _decoys.For(name), password));
+    internal async ValueTask<bool?> TryMatchAsync(
+        ScramKeys? keys, string name, string password, CancellationToken cancellationToken) => _lane.TryRun(
+            await TenantOfAsync(name, cancellationToken),
+            () => ScramSha256.Matches(keys ?? _decoys.For(name), password)) is { } matches
+            ? await matches.WaitAsync(cancellationToken) : null;
 
     public void Dispose()
     {
@@ -198,6 +202,13 @@ public sealed class PasswordVerifier : IDisposable
         await _directory.FindLoginAsync(user, cancellationToken)
             ?? (_realms.AddressOf(user) is { } address
                 ? await _directory.FindLoginAsync(address, cancellationToken) : null);
+
+    /// <summary>
+    /// Chooses the hashing queue by the name's domain alone, so that the wait does not reveal whether the user exists.
+    /// </summary>
+    private async ValueTask<TenantId> TenantOfAsync(string user, CancellationToken cancellationToken) =>
+        AddressName.TryParse(_realms.AddressOf(user) ?? user, out var name)
+            ? await _directory.FindTenantAsync(name.Domain, cancellationToken) ?? default : default;
 
     private async ValueTask<SaslAnswer> AskDirectoryAsync(
         AccountRecord account, string password, CancellationToken cancellationToken)
@@ -268,7 +279,8 @@ public sealed class PasswordVerifier : IDisposable
             ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value : null;
         var own = OwnKeys(account, question.User);
         var lane = importedHash is { NeedsMuchMemory: true } ? _largeLane : _lane;
-        var answer = lane.TryRun(() => Derive(account, own, importedHash, question.Password));
+        var tenant = await TenantOfAsync(question.User, cancellationToken);
+        var answer = lane.TryRun(tenant, () => Derive(account, own, importedHash, question.Password));
         if (answer is null)
         {
             return null;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Sending;
@@ -12,7 +11,7 @@ namespace MailCluster.Admin.Administrators;
 /// Manages the people who log in to the console as host administrator, tenant administrator or help desk.
 /// </summary>
 internal sealed class AdministratorOperations(
-    CallerDirectory lookup, AdministratorStore store, AccountOptions options, TimeProvider time,
+    CallerDirectory lookup, AdministratorStore store, NewPasswords hasher, TimeProvider time,
     PasswordRuleOperations rule)
 {
     /// <summary>The API refuses a shorter password for an administrator even if the host has set no rule.</summary>
@@ -63,9 +62,10 @@ internal sealed class AdministratorOperations(
         }
 
         var (role, tenant) = grant.Value;
+        var keys = await hasher.HashAsync(caller, null, wanted.Password, cancellationToken);
         var row = new AdministratorRow(
             AdministratorStore.NewId(), wanted.Name, tenant.Id, (int)role,
-            PasswordHasher.Hash(wanted.Password, options.Iterations), time.GetUtcNow()) { TenantName = tenant.Name };
+            keys, time.GetUtcNow()) { TenantName = tenant.Name };
         using var audit = caller.Audit("admin.add", tenant.Id, row.Name).Set("role", null, role.Name());
         return Refusal.From(
             await store.AddAsync(row, cancellationToken), "administrator", row.Name,
@@ -86,7 +86,7 @@ internal sealed class AdministratorOperations(
         }
 
         using var audit = caller.Audit("admin.password", found.Value!.Tenant, found.Value.Name);
-        var keys = PasswordHasher.Hash(given.Password, options.Iterations);
+        var keys = await hasher.HashAsync(caller, null, given.Password, cancellationToken);
         return Refusal.From(await store.SetKeysAsync(found.Value.Id, keys, cancellationToken), "administrator", name);
     }
 

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.SharedMailboxes;
@@ -9,7 +8,7 @@ namespace MailCluster.Admin.AppPasswords;
 
 /// <summary>Manages app passwords: one password per device, each of which can be revoked on its own.</summary>
 internal sealed class AppPasswordOperations(
-    CallerDirectory lookup, IPasswordStore passwords, AccountOptions options, TimeProvider time)
+    CallerDirectory lookup, IPasswordStore passwords, NewPasswords hasher, TimeProvider time)
 {
     public Task<Outcome<Page<AppPasswordView>>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
@@ -52,8 +51,9 @@ internal sealed class AppPasswordOperations(
 
         var password = GeneratedPassword.Make();
         var keys = account.Keys is { } own
-            ? ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations)
-            : PasswordHasher.HashFor(account, password, options.Iterations);
+            ? await hasher.RunAsync(
+                caller, _ => ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations), cancellationToken)
+            : await hasher.HashAsync(caller, account, password, cancellationToken);
         using var audit = caller.Audit("app-password.add", account).Set("name", null, name);
         var change = await passwords.AddAppPasswordAsync(
             account, new AppPassword(0, name, keys, time.GetUtcNow(), null), cancellationToken);

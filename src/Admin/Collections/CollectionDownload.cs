@@ -1,6 +1,7 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Files;
+using MailCluster.Shared;
 using Microsoft.Net.Http.Headers;
 
 namespace MailCluster.Admin.Collections;
@@ -10,11 +11,15 @@ internal sealed class CollectionDownload(ICollectionStore store, Collection coll
 {
     public bool IsAttachment { get; init; }
 
+    /// <summary>Whose share of the database is used. Public feeds use that of the host.</summary>
+    public TenantId? Tenant { get; init; }
+
     /// <summary>Is called when the response has ended or failed.</summary>
     public Action? Ended { get; init; }
 
     public async Task ExecuteAsync(HttpContext httpContext)
     {
+        using var share = new BulkReads(Tenant);
         var response = httpContext.Response;
         try
         {

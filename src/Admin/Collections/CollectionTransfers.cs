@@ -76,6 +76,7 @@ internal sealed class CollectionTransfers(
             ? new CollectionDownload(store, collection, new CollectionFile(collection))
             {
                 IsAttachment = true,
+                Tenant = found.Value.User.Tenant,
                 Ended = () => _slots.Release(caller.Tenant),
             }
             : s_busy;

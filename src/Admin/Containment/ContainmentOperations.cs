@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sharing;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Forwarding;
@@ -15,7 +14,7 @@ namespace MailCluster.Admin.Containment;
 /// <summary>Locks a thief out of an account. Unlike a suspended user, a contained one still receives mail.</summary>
 internal sealed class ContainmentOperations(
     CallerDirectory lookup, ContainmentStore store, ForwardingOperations forwarding, SieveOperations sieve,
-    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, AccountOptions options, IShareStore shares)
+    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, NewPasswords hasher, IShareStore shares)
 {
     private const int ShownMax = 100;
     private const int RowsPerCommit = 500;
@@ -46,7 +45,7 @@ internal sealed class ContainmentOperations(
     public Task<Refusal?> ContainAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
         {
-            var keys = PasswordHasher.HashFor(null, RandomNumberGenerator.GetHexString(64), options.Iterations);
+            var keys = await hasher.HashAsync(caller, null, RandomNumberGenerator.GetHexString(64), cancel);
             caller.Warn(user.DirectoryKey is null ? null
                 : "Change the password in the directory before you release the account.");
             using var audit = caller.Audit("user.contain", user).Set("contained", user.IsContained, true)

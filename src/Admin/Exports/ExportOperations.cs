@@ -80,6 +80,7 @@ internal sealed class ExportOperations(
     private async Task<ExportPreview> PreviewAsync(
         TenantId tenant, AccountId? user, CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(tenant);
         var (mailboxes, messages, octets) = await exports.CountAsync(tenant, user, cancellationToken);
         return new(
             mailboxes, messages, octets, ExportContents.Included(user is null), ExportContents.Secrets(user is null),

@@ -54,6 +54,8 @@ internal sealed class MailExport(
     /// <exception cref="StoreUnavailableException">The archive is incomplete.</exception>
     public async Task WriteAsync(Stream output, CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(plan.Tenant.Id);
+
         // The writer is not disposed of after a failure, because that would end the archive as if it were whole.
         var tar = new TarWriter(output, TarEntryFormat.Gnu, leaveOpen: true);
         var archive = new ExportArchive(tar, started, cancellationToken);

@@ -7,7 +7,7 @@ namespace MailCluster.Admin.Onboarding;
 
 /// <summary>Gives users a way to log in: an invitation link or a generated password.</summary>
 internal sealed class AccessOperations(
-    CallerDirectory lookup, UserStore users, InvitationStore store, Invitations invitations, AccountOptions options)
+    CallerDirectory lookup, UserStore users, InvitationStore store, Invitations invitations, NewPasswords hasher)
 {
     /// <summary>Hashing this many passwords takes a fraction of a second, and their commit is short.</summary>
     public const int UsersMax = 200;
@@ -106,9 +106,10 @@ internal sealed class AccessOperations(
         Caller caller, AccountRecord[] people, string access, CancellationToken cancellationToken)
     {
         var passwords = people.ToDictionary(static user => user.Id, _ => GeneratedPassword.Make());
-        var keys = await Task.Run(
-            () => Array.ConvertAll(
-                people, user => (user, PasswordHasher.HashFor(user, passwords[user.Id], options.Iterations))),
+        var keys = await hasher.RunAsync(
+            caller,
+            iterations => Array.ConvertAll(
+                people, user => (user, PasswordHasher.HashFor(user, passwords[user.Id], iterations))),
             cancellationToken);
         var granted = new List<AccessView>();
         using var audit = Audit(caller, people, access);

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Operations;
@@ -10,7 +9,7 @@ namespace MailCluster.Admin.Onboarding;
 
 /// <summary>Adds a tenant with its first domain and administrator: all of them, or none.</summary>
 internal sealed class CustomerOperations(
-    CustomerStore store, Invitations invitations, AccountOptions options, TimeProvider time,
+    CustomerStore store, Invitations invitations, NewPasswords hasher, TimeProvider time,
     PasswordRuleOperations rule)
 {
     public async Task<Outcome<CustomerView>> AddAsync(
@@ -30,7 +29,8 @@ internal sealed class CustomerOperations(
         if (customer.Administrator is { } name)
         {
             // Nobody learns the generated password. The invitation replaces it.
-            var keys = PasswordHasher.Hash(customer.Password ?? GeneratedPassword.Make(), options.Iterations);
+            var keys = await hasher.HashAsync(
+                caller, null, customer.Password ?? GeneratedPassword.Make(), cancellationToken);
             var ((link, hash), expires) = (invitations.NewLink(), invitations.ExpiryFor(caller, null));
             access = customer.Password is null ? new(name, null, null, link, expires) : new(name, null);
             rows = rows with

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;
@@ -11,7 +10,7 @@ namespace MailCluster.Admin.Onboarding;
 
 /// <summary>Makes and accepts the links with which people choose their own password.</summary>
 internal sealed class Invitations(
-    InvitationStore store, PublicEndpoints endpoints, Authenticator authenticator, AccountOptions options,
+    InvitationStore store, PublicEndpoints endpoints, Authenticator authenticator, NewPasswords hasher,
     TimeProvider time, PasswordRuleOperations rule)
 {
     public const int HoursMax = 30 * 24;
@@ -64,7 +63,7 @@ internal sealed class Invitations(
             return weak;
         }
 
-        var keys = PasswordHasher.HashFor(person.User, password, options.Iterations);
+        var keys = await hasher.HashAsync(caller, person.User, password, cancellationToken);
         using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
         return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
             && await authenticator.FindAsync(person.LoginId, cancellationToken) is { } renewed ? renewed : s_invalid;

@@ -62,12 +62,12 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         }
 
         var administrator = await administrators.FindAsync(name, cancellationToken);
-        if (verifier.TryMatchAsync(administrator?.Keys, name, password) is not { } matches)
+        if (await verifier.TryMatchAsync(administrator?.Keys, name, password, cancellationToken) is not { } matches)
         {
             return s_unavailable;
         }
 
-        if (await matches.WaitAsync(cancellationToken) && Of(administrator) is { } login)
+        if (matches && Of(administrator) is { } login)
         {
             return login;
         }

@@ -24,6 +24,7 @@ internal sealed class SearchOperations(
         Caller caller, SearchRequest request, UserListRequest list, PageRequest page,
         CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
         if (filter.IsRefused)
         {
@@ -58,6 +59,7 @@ internal sealed class SearchOperations(
     public async Task<Outcome<Page<FoundAliasView>>> FindAliasesAsync(
         Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
         return filter.IsRefused ? filter.Refusal : page.Of(
             await search.FindAliasesAsync(filter.Value, cancellationToken),
@@ -67,6 +69,7 @@ internal sealed class SearchOperations(
     public async Task<Outcome<Page<FoundDomainView>>> FindDomainsAsync(
         Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
         return filter.IsRefused ? filter.Refusal : page.Of(
             await search.FindDomainsAsync(filter.Value, cancellationToken),
@@ -76,6 +79,7 @@ internal sealed class SearchOperations(
     public async Task<Outcome<Page<FoundTenantView>>> FindTenantsAsync(
         Caller caller, SearchRequest request, PageRequest page, CancellationToken cancellationToken)
     {
+        using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
         return filter.IsRefused ? filter.Refusal : page.Of(
             await search.FindTenantsAsync(filter.Value, cancellationToken),

@@ -48,6 +48,7 @@ internal sealed class TraceOperations(
             return filter.Refusal;
         }
 
+        using var share = new BulkReads(caller.Tenant);
         var found = await trace.FindAsync(
             filter.Value, page.After is null ? null : before, page.Rows, cancellationToken);
         var views = new List<TraceView>(found.Events.Length);

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
@@ -38,6 +39,7 @@ internal sealed class TracedMessageOperations(
             return filter.Refusal;
         }
 
+        using var share = new BulkReads(caller.Tenant);
         var found = await trace.FindAsync(
             filter.Value with { IsDeliveryOnly = request is { Id: null, MessageId: null } },
             page.After is null ? null : position with { Block = long.MaxValue }, EventsMax, cancellationToken);

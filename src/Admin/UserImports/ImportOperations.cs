@@ -16,7 +16,7 @@ namespace MailCluster.Admin.UserImports;
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(
     CallerDirectory lookup, IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets,
-    ImportTenants importTenants, ImportQuotas quotas, AccountOptions options, PasswordRuleOperations rule)
+    ImportTenants importTenants, ImportQuotas quotas, NewPasswords hasher, PasswordRuleOperations rule)
 {
     /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
     public const int RowsMax = 20_000;
@@ -56,7 +56,8 @@ internal sealed class ImportOperations(
         var isNewTenant = import.Tenant is { } tenant && await tenants.FindAsync(tenant, cancellationToken) is null;
         var faults = new List<ImportNote>();
         await rule.CheckAsync(caller, import.Users, faults, cancellationToken);
-        var users = Users(import.Users, options.Iterations, faults);
+        var users = await hasher.RunAsync(
+            caller, iterations => Users(import.Users, iterations, faults), cancellationToken);
         var aliases = Aliases(import.Aliases, faults);
         var warnings = new List<ImportNote>();
         var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);

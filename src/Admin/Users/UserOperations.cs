@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Moves;
@@ -16,7 +15,7 @@ namespace MailCluster.Admin.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    SuspensionStore suspensions, Invitations invitations, AccountOptions options, ReferenceOperations references,
+    SuspensionStore suspensions, Invitations invitations, NewPasswords hasher, ReferenceOperations references,
     PasswordRuleOperations rule)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
@@ -68,7 +67,7 @@ internal sealed class UserOperations(
         }
 
         using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
-        if (await TryCreateAsync(user, localPart, owned, password?.Value, cancellationToken))
+        if (await TryCreateAsync(caller, user, localPart, owned, password?.Value, cancellationToken))
         {
             await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
             return await FindAsync(caller, user.Address, cancellationToken);
@@ -126,7 +125,8 @@ internal sealed class UserOperations(
         var change = password.Value is ForeignPassword.Hash hash
             ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
             : await directory.SetKeysAsync(
-                account.LocalPart, account.DomainName, KeysOf(password.Value, account), cancellationToken);
+                account.LocalPart, account.DomainName,
+                await KeysOfAsync(caller, password.Value, account, cancellationToken), cancellationToken);
         return Refusal.From(
             change, "user", address,
             "Imported SCRAM credentials cannot be combined with this user's app passwords. Revoke the app passwords "
@@ -211,11 +211,12 @@ internal sealed class UserOperations(
 
     /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
     private async Task<bool> TryCreateAsync(
-        NewUser user, string localPart, DomainRecord owned, ForeignPassword? password,
+        Caller caller, NewUser user, string localPart, DomainRecord owned, ForeignPassword? password,
         CancellationToken cancellationToken)
     {
         var (domain, hash) = (owned.Name, (password as ForeignPassword.Hash)?.Value.Text);
-        var keys = password is null or ForeignPassword.Hash ? null : KeysOf(password, null);
+        var keys = password is null or ForeignPassword.Hash ? null
+            : await KeysOfAsync(caller, password, null, cancellationToken);
         if (hash is null && user is { Name: null, MustChangePassword: false })
         {
             return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
@@ -230,7 +231,8 @@ internal sealed class UserOperations(
         return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
     }
 
-    private ScramKeys KeysOf(ForeignPassword password, AccountRecord? account) =>
+    private async Task<ScramKeys> KeysOfAsync(
+        Caller caller, ForeignPassword password, AccountRecord? account, CancellationToken cancellationToken) =>
         password is ForeignPassword.Keys keys ? keys.Value
-            : PasswordHasher.HashFor(account, ((ForeignPassword.Clear)password).Password, options.Iterations);
+            : await hasher.HashAsync(caller, account, ((ForeignPassword.Clear)password).Password, cancellationToken);
 }

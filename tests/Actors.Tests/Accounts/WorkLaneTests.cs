@@ -8,6 +8,24 @@ public sealed class WorkLaneTests
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task A_full_queue_of_one_tenant_neither_refuses_nor_holds_up_another()
+    {
+        using var lane = new WorkLane("test", threads: 1, queueMax: 50);
+        using var release = new ManualResetEventSlim();
+        var (started, done) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), 0);
+        _ = lane.TryRun(new(1), () => started.TrySetResult() && release.Wait(TimeSpan.FromMinutes(1)));
+        await started.Task;
+        var flood = Enumerable.Range(0, 200).Select(_ => lane.TryRun(new(1), () => done++)).OfType<Task>().ToArray();
+
+        var other = lane.TryRun(new(2), () => done);
+        release.Set();
+
+        Assert.Equal(50, flood.Length);
+        Assert.InRange(await other!, 0, 1);
+        await Task.WhenAll(flood);
+    }
+
+    [Fact]
     public async Task Work_above_the_queue_limit_is_rejected_and_the_rest_completes()
     {
         using var lane = new WorkLane("test", threads: 1, queueMax: 2);

@@ -26,12 +26,19 @@ internal sealed class ImapQuestions(
         ImapEffect.OpenFolder open => await OpenAsync(open).ConfigureAwait(false),
         ImapEffect.ReadFolder read => (await access.ReadAsync(read.Folder, read.Access).ConfigureAwait(false)).Either,
         ImapEffect.FindRemoved find => await access.FindRemovedAsync(find.Since).ConfigureAwait(false),
-        ImapEffect.Search or ImapEffect.Sort or ImapEffect.Thread => await new SearchAnswers(
-                services.Search, services.Tenants, access.SelectedMailbox, new(services.Time, connection.Gone))
-            .AnswerAsync(question).ConfigureAwait(false),
+        ImapEffect.Search or ImapEffect.Sort or ImapEffect.Thread => await SearchAsync(question).ConfigureAwait(false),
         ImapEffect.Question<MailboxChanged> change => (await ChangeAsync(change).ConfigureAwait(false)).Either,
         _ => await DescribeAsync(question).ConfigureAwait(false),
     };
+
+    private async ValueTask<object?> SearchAsync(ImapEffect question)
+    {
+        using var share = new Actors.Storage.BulkReads(user.Tenant);
+        using var turn = new SearchTurn(services.Search.Slots, user.Tenant, services.Time);
+        return await new SearchAnswers(
+                services.Search, services.Tenants, access.SelectedMailbox, new(services.Time, turn, connection.Gone))
+            .AnswerAsync(question).ConfigureAwait(false);
+    }
 
     private async ValueTask<object?> DescribeAsync(ImapEffect question) => question switch
     {

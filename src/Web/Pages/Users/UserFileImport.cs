@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Security.Cryptography;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
@@ -27,7 +26,7 @@ internal sealed record UserFileReport(UserList Rows, ImportView Summary);
 
 /// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
 internal sealed class UserFileImport(
-    ImportOperations imports, AccessOperations access, ConsoleKeys keys, AccountOptions options, TimeProvider time,
+    ImportOperations imports, AccessOperations access, ConsoleKeys keys, NewPasswords hasher, TimeProvider time,
     PasswordRuleOperations rule)
 {
     /// <summary>
@@ -63,7 +62,7 @@ internal sealed class UserFileImport(
             foreach (var user in rows.Users)
             {
                 _percents[login.Id] = 100 * users.Count / rows.Users.Count;
-                users.Add(WithKeys(user, isDryRun, cancellationToken));
+                users.Add(await WithKeysAsync(caller, user, isDryRun, cancellationToken));
             }
 
             var result = await imports.ImportAsync(
@@ -174,14 +173,15 @@ internal sealed class UserFileImport(
     /// <summary>
     /// Hashes a clear-text password. A dry run leaves it out instead, because hashing is the slow part.
     /// </summary>
-    private ImportedUserRow WithKeys(ImportedUserRow user, bool isDryRun, CancellationToken cancellationToken)
+    private async Task<ImportedUserRow> WithKeysAsync(
+        Caller caller, ImportedUserRow user, bool isDryRun, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         return user.Password is { } text && ForeignPassword.Parse(text, out _) is ForeignPassword.Clear clear
             ? user with
             {
                 Password = isDryRun ? null
-                    : ScramKeysText.Write(PasswordHasher.Hash(clear.Password, options.Iterations)),
+                    : ScramKeysText.Write(await hasher.HashAsync(caller, null, clear.Password, cancellationToken)),
             }
             : user;
     }
