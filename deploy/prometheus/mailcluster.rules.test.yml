@@ -328,3 +328,34 @@ tests:
               summary: "The background job junk-expiry is overdue"
               description: "The job keeps failing, or it hangs. Run `mailcluster jobs` to see its node and its error."
       - { eval_time: 30m, alertname: MailClusterJobOverdue, exp_alerts: [] }
+  - name: a refused login, a distant database and an open transaction raise alerts while they last
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_store_login_refused{instance="node1:8080"}', values: "1x20 0x20" }
+      - { series: 'mailcluster_store_round_trip_seconds{instance="node1:8080"}', values: "0.1x20 0.01x20" }
+      - { series: 'mailcluster_store_oldest_transaction_seconds{instance="node1:8080"}', values: "900x20 0x20" }
+    alert_rule_test:
+      - eval_time: 18m
+        alertname: MailClusterDatabaseLoginRefused
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "node1:8080" }
+            exp_annotations:
+              summary: "PostgreSQL refuses the login of node1:8080"
+              description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
+      - { eval_time: 30m, alertname: MailClusterDatabaseLoginRefused, exp_alerts: [] }
+      - eval_time: 18m
+        alertname: MailClusterDatabaseDistant
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "node1:8080" }
+            exp_annotations:
+              summary: "A round trip from node1:8080 to PostgreSQL takes longer than 50 ms"
+              description: "Every command waits for several round trips. Check the network and the load of the server."
+      - { eval_time: 30m, alertname: MailClusterDatabaseDistant, exp_alerts: [] }
+      - eval_time: 18m
+        alertname: MailClusterDatabaseTransactionOpen
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A transaction in PostgreSQL has been open for more than ten minutes"
+              description: "It holds back VACUUM, so deliveries get slower. Run `mailcluster doctor` to see its session."
+      - { eval_time: 30m, alertname: MailClusterDatabaseTransactionOpen, exp_alerts: [] }

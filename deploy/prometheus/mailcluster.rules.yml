@@ -47,6 +47,27 @@ groups:
         annotations:
           summary: "Database commits on {{ $labels.instance }} take longer than a second (p99)"
           description: Check PostgreSQL's disk and its synchronous standbys. Every 250 reply to a message waits for them.
+      - alert: MailClusterDatabaseLoginRefused
+        expr: mailcluster_store_login_refused == 1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "PostgreSQL refuses the login of {{ $labels.instance }}"
+          description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
+      - alert: MailClusterDatabaseDistant
+        expr: mailcluster_store_round_trip_seconds > 0.05
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A round trip from {{ $labels.instance }} to PostgreSQL takes longer than 50 ms"
+          description: "Every command waits for several round trips. Check the network and the load of the server."
+      - alert: MailClusterDatabaseTransactionOpen
+        expr: max(mailcluster_store_oldest_transaction_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A transaction in PostgreSQL has been open for more than ten minutes"
+          description: "It holds back VACUUM, so deliveries get slower. Run `mailcluster doctor` to see its session."
       - alert: MailClusterLaneFull
         expr: rate(mailcluster_store_lane_full_total[5m]) > 0
         for: 5m

@@ -152,6 +152,9 @@ spec:
               readOnly: true
             - name: tmp
               mountPath: /tmp
+            - name: database-passfile
+              mountPath: /run/mailcluster/database
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -159,6 +162,15 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
+        # For Passfile=/run/mailcluster/database/pgpass. Unlike a variable, the file follows changes of the secret.
+        - name: database-passfile
+          secret:
+            secretName: mailcluster-database
+            optional: true
+            defaultMode: 0440
+            items:
+              - key: pgpass
+                path: pgpass
   # The volume holds the admin token, a self-signed certificate and the node's commit position. Mail is in PostgreSQL.
   volumeClaimTemplates:
     - metadata:

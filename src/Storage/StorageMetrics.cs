@@ -7,7 +7,7 @@ internal sealed class StorageMetrics : IDisposable
 {
     private static readonly InstrumentAdvice<double> SecondsAdvice = new()
     {
-        HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
+        HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
     };
 
     private static readonly InstrumentAdvice<int> UnitsAdvice = new()
@@ -16,6 +16,7 @@ internal sealed class StorageMetrics : IDisposable
     };
 
     private readonly Meter _meter;
+    private Postgres.DatabaseProbe? _probe;
 
     public StorageMetrics(IMeterFactory factory)
     {
@@ -42,6 +43,7 @@ internal sealed class StorageMetrics : IDisposable
         Reads = _meter.CreateCounter<long>("mailcluster.store.reads", "{read}", "Reads from the database.");
         BodiesSwept = _meter.CreateCounter<long>(
             "mailcluster.store.bodies.swept", "{body}", "Message bodies deleted because nothing refers to them.");
+        CreateDatabaseInstruments();
     }
 
     public Counter<long> Commits { get; }
@@ -66,6 +68,25 @@ internal sealed class StorageMetrics : IDisposable
 
     public void ObserveLane(Func<long> octets) => _meter.CreateObservableGauge(
         "mailcluster.store.lane.octets", octets, "By", "Bytes waiting in the commit queue.");
+
+    public void ObserveDatabase(Postgres.DatabaseProbe probe) => _probe = probe;
+
+    /// <summary>With SQLite, these are always 0.</summary>
+    private void CreateDatabaseInstruments()
+    {
+        _ = _meter.CreateObservableGauge(
+            "mailcluster.store.round_trip", () => _probe?.RoundTrip.TotalSeconds ?? 0, "s",
+            "Round-trip time to PostgreSQL.");
+        _ = _meter.CreateObservableGauge(
+            "mailcluster.store.oldest_transaction", () => _probe?.OldestTransaction.TotalSeconds ?? 0, "s",
+            "Age of the oldest open transaction of any program in the PostgreSQL database.");
+        _ = _meter.CreateObservableGauge(
+            "mailcluster.store.login_refused", () => _probe is { Login.IsRefused: true } ? 1 : 0, null,
+            "1 while PostgreSQL refuses this node's login.");
+        _ = _meter.CreateObservableCounter(
+            "mailcluster.store.connections.refused", () => _probe?.Login.Refusals ?? 0, "{connection}",
+            "New connections that PostgreSQL refused.");
+    }
 
     public void ObserveWal(Func<long> octets) => _meter.CreateObservableGauge(
         "mailcluster.store.wal.size", octets, "By", "Size of the SQLite write-ahead log.");

@@ -22,6 +22,9 @@ database:
   # A secret with the connection string of PostgreSQL.
   secretName: mailcluster-database
   secretKey: connection-string
+  # An optional key of the same secret with the line *:*:*:*:PASSWORD. If the connection string has
+  # Passfile=/run/mailcluster/database/pgpass instead of a password, a new password needs no restart.
+  passfileKey: pgpass
   # The port that the network policy opens. It must be the port on which the server's pod or machine listens.
   port: 5432
 

@@ -8,6 +8,9 @@ internal interface IConfigurationReload
 {
     string Node { get; }
 
+    /// <summary>If the database refuses the node's login, applies the file's password ahead of a reload.</summary>
+    Task RestoreLoginAsync(CancellationToken cancellationToken);
+
     Task<Outcome<ReloadView>> ReloadAsync(CancellationToken cancellationToken);
 }
 
@@ -21,6 +24,8 @@ internal sealed class ReloadOperations(IConfigurationReload configuration, Audit
             return denied;
         }
 
+        // The audit entry needs the database.
+        await configuration.RestoreLoginAsync(cancellationToken);
         using var audit = caller.Audit("node.reload", null, configuration.Node);
         await auditLog.RecordAsync(audit, cancellationToken);
         return await configuration.ReloadAsync(cancellationToken);

@@ -46,6 +46,11 @@ internal sealed class NodeStatus(
                 reasons.AddRange(cluster.Reasons);
             }
 
+            if (reasons.Count > 0 && DatabaseRefusal is { } refusal)
+            {
+                reasons.Add(refusal);
+            }
+
             return reasons;
         }
     }
@@ -66,9 +71,14 @@ internal sealed class NodeStatus(
         .. certificates.Advice,
     ];
 
-    /// <summary>Reported for a ready or degraded node: a trial, waiting mail, the master key, the objects.</summary>
+    /// <summary>Reported for a ready or degraded node.</summary>
     public IReadOnlyList<string> Warnings =>
-        [.. new[] { trial?.Warning, unsent?.Warning, encryption?.Warning, objects?.Warning }.OfType<string>()];
+    [
+        .. new[] { DatabaseRefusal, trial?.Warning, unsent?.Warning, encryption?.Warning, objects?.Warning }
+            .OfType<string>(),
+    ];
+
+    private string? DatabaseRefusal => cluster?.Database.Login.Warning;
 
     /// <summary>True if a listener now serves clients whose cluster-wide limits cannot be checked.</summary>
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit

@@ -7,7 +7,9 @@ namespace MailCluster.Frontend.Options;
 public sealed record ConfigurationFault(string Key, string? Value, string Allowed)
 {
     public override string ToString() =>
-        Value is null ? $"{Key}: {Allowed}" : $"{Key}: \"{Value}\" is not allowed; allowed: {Allowed}";
+        Value is null ? $"{Key}: {Allowed}"
+        : Storage.Postgres.ConnectionText.HasSecret(Value) ? $"{Key}: this value is not allowed; allowed: {Allowed}"
+        : $"{Key}: \"{Value}\" is not allowed; allowed: {Allowed}";
 }
 
 /// <summary>The configuration is invalid. <see cref="Faults"/> lists all of its errors.</summary>

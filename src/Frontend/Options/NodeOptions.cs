@@ -59,15 +59,17 @@ public sealed record StoreOptions(StoreKind Kind, string ConnectionString)
     private static StoreOptions ReadDatabase(OptionReader reader) => new(
         reader.Choice("Kind", StoreKind.Sqlite,
             "Sqlite runs a single node and needs no setup. PostgreSql is required for a cluster."),
-        reader.OptionalText("ConnectionString", "The Npgsql connection string of the PostgreSQL database.", "") ?? "")
+        reader.OptionalText("ConnectionString",
+            "The Npgsql connection string or postgresql:// URI of the database. A reload applies a new password; "
+            + "other changes need a restart.", "") ?? "")
     {
         MasterKeyFile = reader.OptionalText("MasterKeyFile",
             "The file with the master key, under which DKIM keys and other secrets in the store are encrypted. All "
             + "nodes need the same key. `init` and `master-key create` write such a file. If null, secrets are stored "
             + "unencrypted."),
         ReadConnections = reader.Number("ReadConnections", 12, 2, 256,
-            "The maximum number of PostgreSQL connections for reads and administration. They are opened on demand. A "
-            + "node needs at most ReadConnections + CommitConnections + 7 connections."),
+            "The maximum number of PostgreSQL connections for reads and administration. All but three are opened on "
+            + "demand. A node needs at most ReadConnections + CommitConnections + 7 connections."),
         CommitConnections = reader.Number("CommitConnections", 4, 1, CommitQueue.LanesMax,
             "The number of PostgreSQL connections that commit mail. They are always open. More than one helps when "
             + "commits are slow, as with a synchronous standby."),

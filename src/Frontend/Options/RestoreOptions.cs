@@ -45,6 +45,6 @@ internal sealed record RestoreDatabaseOptions(string Name, string ConnectionStri
 
         return new(
             reader.Text("Name", "", "The name under which the copy is offered.", "none (required)"),
-            reader.Text("ConnectionString", "", "The Npgsql connection string of the copy.", "none (required)"));
+            reader.Text("ConnectionString", "", "The Npgsql connection string or URI of the copy.", "none (required)"));
     }
 }

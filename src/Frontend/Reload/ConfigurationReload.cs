@@ -1,9 +1,11 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Reload;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
+using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Frontend.Reload;
 
@@ -18,6 +20,9 @@ internal sealed partial class ConfigurationReload(
     MailClusterOptions options, NodeStatus status, IServiceProvider services, ILogger<ConfigurationReload> log)
     : IConfigurationReload, IDisposable
 {
+    private const int ReconnectChecks = 100;
+    private static readonly TimeSpan s_reconnectPause = TimeSpan.FromMilliseconds(100);
+
     private readonly SemaphoreSlim _oneAtATime = new(1, 1);
 
     public string Node => options.Node.Name;
@@ -27,6 +32,7 @@ internal sealed partial class ConfigurationReload(
 
     public async Task<Outcome<ReloadView>> ReloadAsync(CancellationToken cancellationToken)
     {
+        await RestoreLoginAsync(cancellationToken);
         await _oneAtATime.WaitAsync(cancellationToken);
         try
         {
@@ -50,16 +56,43 @@ internal sealed partial class ConfigurationReload(
         }
     }
 
+    public async Task RestoreLoginAsync(CancellationToken cancellationToken)
+    {
+        if (Source is not { } source
+            || services.GetService<ClusterNode>() is not { Database.Login: { IsRefused: true } login } cluster)
+        {
+            return;
+        }
+
+        try
+        {
+            var wanted = ConfigurationLoader.Load(source.File, source.DataDirectory).Options.Store.ConnectionString;
+            var isChanged = login.ChangePassword(
+                ConnectionText.Parse(ConnectionText.WithPassword(options.Store.ConnectionString, wanted)).Password);
+            for (var check = 0; isChanged && cluster.Mail.IsAway && check < ReconnectChecks; check++)
+            {
+                await Task.Delay(s_reconnectPause, TimeProvider.System, cancellationToken);
+            }
+        }
+        catch (Exception e) when (e is ConfigurationFaultException or StoreOpenException)
+        {
+            NotReloaded(log, e.Message);
+        }
+    }
+
     public void Dispose() => _oneAtATime.Dispose();
 
     private async Task<ReloadView> ApplyAsync(ConfigurationSource source)
     {
         var wanted = ConfigurationLoader.Load(source.File, source.DataDirectory);
         var plan = ReloadPlan.Of(source.Values, wanted.Values);
+        var database = services.GetService<ClusterNode>()?.Database;
+        plan = database is null ? plan : plan.WithDatabasePassword(wanted.Values);
 
         // The mix of old and new values is validated too, because some settings limit each other.
         var merged = ConfigurationLoader.LoadValues(plan.Values, source.DataDirectory);
         await services.GetRequiredService<RunningSettings>().ApplyAsync(source.Adjust(merged.Options));
+        _ = database?.Login.ChangePassword(ConnectionText.Parse(merged.Options.Store.ConnectionString).Password);
         Source = source with { Values = plan.Values };
         Reloaded(log, source.File, plan.Applied.IsEmpty ? "none" : string.Join(", ", plan.Applied));
         if (!plan.NeedRestart.IsEmpty)

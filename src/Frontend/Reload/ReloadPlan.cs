@@ -10,6 +10,8 @@ namespace MailCluster.Frontend.Reload;
 internal sealed partial record ReloadPlan(
     ConfigurationValues Values, ImmutableArray<string> Applied, ImmutableArray<string> NeedRestart)
 {
+    private const string Connection = "Store:ConnectionString";
+
     public static ReloadPlan Of(ConfigurationValues running, ConfigurationValues wanted)
     {
         // An empty section means the same as none.
@@ -25,6 +27,22 @@ internal sealed partial record ReloadPlan(
             && (Listener().Match(path).Value is not { Length: > 0 } listener
                 || (!replaced.Contains(listener) && Has(running, listener) && Has(wanted, listener))));
         return new(running.With(reloads[true], wanted), NamesOf(reloads[true]), NamesOf(reloads[false]));
+    }
+
+    /// <summary>Applies the password of a changed connection string. Its other parts still need a restart.</summary>
+    /// <exception cref="Storage.StoreOpenException">The wanted connection string is invalid.</exception>
+    public ReloadPlan WithDatabasePassword(ConfigurationValues wanted)
+    {
+        if (Values.ByPath.GetValueOrDefault(Connection) is not { Length: > 0 } running
+            || wanted.ByPath.GetValueOrDefault(Connection) is not { Length: > 0 } next)
+        {
+            return this;
+        }
+
+        var mixed = Storage.Postgres.ConnectionText.WithPassword(running, next);
+        return mixed == running ? this : new(
+            new(Values.ByPath.SetItem(Connection, mixed)), NamesOf([.. Applied, Connection]),
+            mixed == next ? NeedRestart.Remove(Connection, StringComparer.OrdinalIgnoreCase) : NeedRestart);
     }
 
     private static bool Has(ConfigurationValues values, string prefix) =>

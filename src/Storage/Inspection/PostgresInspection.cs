@@ -64,6 +64,17 @@ internal sealed class PostgresInspection : StoreInspection
     public Task<int?> FindPoolerLimitAsync(int needed, CancellationToken cancellationToken) =>
         PoolerCheck.FindLimitAsync(_database, _source, needed, cancellationToken);
 
+    /// <summary>Commits a row lock, which changes no data but waits for the disk and the standbys.</summary>
+    public ValueTask<TimeSpan> MeasureCommitAsync(TimeProvider time, CancellationToken cancellationToken) => ReadAsync(
+        async session =>
+        {
+            _ = await session.RunAsync("BEGIN; SELECT 1 FROM schema_version LIMIT 1 FOR UPDATE").ConfigureAwait(false);
+            var started = time.GetTimestamp();
+            _ = await session.RunAsync("COMMIT").ConfigureAwait(false);
+            return time.GetElapsedTime(started);
+        },
+        cancellationToken);
+
     public override async Task<string?> FindRollbackAsync(CancellationToken cancellationToken)
     {
         try

@@ -1,24 +1,49 @@
 using System.Collections.Immutable;
+using System.Net.Sockets;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>Opens connections for one purpose, always to the writable server.</summary>
 /// <param name="servers">One data source for each server in the connection string.</param>
-internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, ServerSearch search) : IAsyncDisposable
+internal sealed class DatabaseSource(
+    ImmutableArray<NpgsqlDataSource> servers, ServerSearch search, SessionSettings session, PostgresDatabase database)
+    : IAsyncDisposable
 {
     /// <summary>If a connection has not opened after this time, all servers are probed for a new primary.</summary>
     private static readonly TimeSpan s_hesitation = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="cancellationToken">
-    /// Cancels the wait, but not the connection attempt. A connection that opens late goes to the pool, so a caller
-    /// whose timeout is shorter than a connect eventually succeeds.
-    /// </param>
-    public ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
+    /// <summary>The index of the server that was last found writable.</summary>
+    public int Server => search.Current;
+
+    /// <summary>Opens a connection. If that is refused, it takes over one of the node's read connections.</summary>
+    public async ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
+    {
+        // A running node gets here after it has lost a connection, perhaps to a restart of the server.
+        database.Spares?.TestIdle();
+        try
+        {
+            return await OpenNewAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception thrown) when (thrown is SocketException
+            or (NpgsqlException { InnerException: not TimeoutException } and not NoWritesException))
+        {
+            if (database.Spares is { } spares
+                && await AdoptAsync(spares, cancellationToken).ConfigureAwait(false) is { } spare)
+            {
+                return spare;
+            }
+
+            throw;
+        }
+    }
+
+    /// <param name="cancellationToken">Cancels the wait, but not the connection attempt.</param>
+    public ValueTask<NpgsqlConnection> OpenNewAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var server = search.Current;
-        var opening = servers[server].OpenConnectionAsync(CancellationToken.None);
+        var opening = database.Login.OpenAsync(servers[server], CancellationToken.None);
         return opening.IsCompletedSuccessfully
             ? opening
             : new(WaitAsync(server, opening.AsTask(), cancellationToken));
@@ -32,25 +57,48 @@ internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, S
         }
     }
 
+    private async Task<NpgsqlConnection?> AdoptAsync(ConnectionPool spares, CancellationToken cancellationToken)
+    {
+        NpgsqlConnection? spare = null;
+        try
+        {
+            spare = await spares.GiveUpAsync(cancellationToken).ConfigureAwait(false);
+            await (spare is null ? Task.CompletedTask : session.ApplyAsync(spare)).ConfigureAwait(false);
+            return spare;
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            await (spare?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            return null;
+        }
+    }
+
     private async Task<NpgsqlConnection> WaitAsync(
         int server, Task<NpgsqlConnection> opening, CancellationToken cancellationToken)
     {
         try
         {
-            if (servers.Length == 1
-                || await IsOpenAsync(opening, s_hesitation, cancellationToken).ConfigureAwait(false))
+            // A slow server can outlast a search, so searches are repeated until the attempt's own timeout.
+            ServerSearch.Finding found;
+            do
             {
-                return await opening.WaitAsync(cancellationToken).ConfigureAwait(false);
-            }
+                if (servers.Length == 1
+                    || await IsOpenAsync(opening, s_hesitation, cancellationToken).ConfigureAwait(false))
+                {
+                    return await opening.WaitAsync(cancellationToken).ConfigureAwait(false);
+                }
 
-            var finding = search.FindAsync();
-            _ = await Task.WhenAny(opening, finding).WaitAsync(cancellationToken).ConfigureAwait(false);
-            if (opening.IsCompletedSuccessfully)
-            {
-                return await opening.ConfigureAwait(false);
-            }
+                var finding = search.FindAsync();
+                _ = await Task.WhenAny(opening, finding).WaitAsync(cancellationToken).ConfigureAwait(false);
+                if (opening.IsCompletedSuccessfully)
+                {
+                    return await opening.ConfigureAwait(false);
+                }
 
-            var found = await finding.WaitAsync(cancellationToken).ConfigureAwait(false);
+                found = await finding.WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+            while (found.Server is null && opening is { IsFaulted: false, IsCanceled: false });
+
             if (found.Server == server
                 || (found.Server is null && opening.Exception?.InnerException is PostgresException))
             {
@@ -63,7 +111,7 @@ internal sealed class DatabaseSource(ImmutableArray<NpgsqlDataSource> servers, S
             }
 
             _ = LeaveAsync(opening);
-            (server, opening) = (other, servers[other].OpenConnectionAsync(CancellationToken.None).AsTask());
+            opening = database.Login.OpenAsync(servers[other], CancellationToken.None).AsTask();
             return await opening.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch

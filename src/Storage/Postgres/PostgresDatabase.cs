@@ -23,11 +23,12 @@ public sealed class PostgresDatabase
     private readonly ServerSearch _search;
     private string? _schema;
 
-    private PostgresDatabase(NpgsqlConnectionStringBuilder connection)
+    private PostgresDatabase(NpgsqlConnectionStringBuilder connection, ILogger log)
     {
+        Login = new(connection.Password, log);
         _connection = connection;
         _servers = ServersOf(connection);
-        _search = new(_servers, server => Connect(
+        _search = new(_servers, Login, server => Connect(
             _servers[server], SettingsOf("mailcluster/search", static settings =>
             {
                 settings.Pooling = false;
@@ -55,6 +56,15 @@ public sealed class PostgresDatabase
     /// <summary>The server's limit on connections when the database was opened.</summary>
     internal ConnectionCapacity Capacity { get; private set; } = null!;
 
+    internal DatabaseLogin Login { get; }
+
+    /// <summary>The pool that gives up a connection when another source cannot open one.</summary>
+    internal ConnectionPool? Spares { get; set; }
+
+    /// <summary>The age at which a read connection is replaced.</summary>
+    internal TimeSpan ConnectionLifetime =>
+        _connection.ConnectionLifetime > 0 ? TimeSpan.FromSeconds(_connection.ConnectionLifetime) : TimeSpan.MaxValue;
+
     /// <exception cref="StoreOpenException">
     /// The message names the problem and the server, never the password.
     /// </exception>
@@ -69,10 +79,10 @@ public sealed class PostgresDatabase
         string connectionString, bool migrates, TimeProvider time, ILoggerFactory log,
         CancellationToken cancellationToken)
     {
-        var connection = Parse(connectionString);
-        var database = new PostgresDatabase(connection);
-        var place = database.Place;
+        var connection = ConnectionText.Parse(connectionString);
         var logger = log.CreateLogger("MailCluster.Store");
+        var database = new PostgresDatabase(connection, logger);
+        var place = database.Place;
         try
         {
             await using var source = database.CreateSource("mailcluster/start", settings =>
@@ -131,7 +141,7 @@ public sealed class PostgresDatabase
     {
         var settings = SettingsOf(applicationName, change);
         var held = new SessionSettings(applicationName, _schema, session);
-        return new([.. _servers.Select(server => Connect(server, settings, held))], _search);
+        return new([.. _servers.Select(server => Connect(server, settings, held))], _search, held, this);
     }
 
     private static NpgsqlDataSource Connect(
@@ -198,49 +208,11 @@ public sealed class PostgresDatabase
         }
     }
 
-    private static NpgsqlConnectionStringBuilder Parse(string connectionString)
-    {
-        NpgsqlConnectionStringBuilder connection;
-        try
-        {
-            connection = new NpgsqlConnectionStringBuilder(connectionString);
-        }
-        catch (Exception thrown) when (thrown is ArgumentException or FormatException or KeyNotFoundException
-            or InvalidOperationException)
-        {
-            throw new StoreOpenException(
-                $"Store.ConnectionString is invalid: {thrown.Message} "
-                    + "Example: Host=db.example.net;Database=mailcluster;Username=mailcluster;Password=…",
-                thrown);
-        }
-
-        if (string.IsNullOrEmpty(connection.Host) || string.IsNullOrEmpty(connection.Database))
-        {
-            throw new StoreOpenException(
-                "Store.ConnectionString must set " + (string.IsNullOrEmpty(connection.Host) ? "Host." : "Database."));
-        }
-
-        if (connection.TargetSessionAttributes is not (null or "any" or "primary" or "read-write" or "prefer-primary"))
-        {
-            throw new StoreOpenException(
-                $"Store.ConnectionString has Target Session Attributes={connection.TargetSessionAttributes}: "
-                    + "the store needs a writable server. Remove this parameter.");
-        }
-
-        // This program selects the server itself, so the driver's selection options are removed.
-        foreach (var choice in (string[])["Target Session Attributes", "Load Balance Hosts", "Host Recheck Seconds"])
-        {
-            _ = connection.Remove(choice);
-        }
-
-        return connection;
-    }
-
     /// <summary>Returns the configured servers. Each has its port appended, except for socket directories.</summary>
     private static ImmutableArray<string> ServersOf(NpgsqlConnectionStringBuilder connection) =>
     [
         .. connection.Host!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(host => host.Contains(':', StringComparison.Ordinal) || IsSocketDirectory(host)
+            .Select(host => host.LastIndexOf(':') > host.LastIndexOf(']') || IsSocketDirectory(host)
                 ? host
                 : string.Create(CultureInfo.InvariantCulture, $"{host}:{connection.Port}")),
     ];
@@ -269,7 +241,7 @@ public sealed class PostgresDatabase
             NpgsqlException { InnerException: SocketException or TimeoutException or IOException } =>
                 $"The database {place} cannot be reached: {PostgresErrors.Text(thrown)}",
             NpgsqlException when connection.Password is null && connection.Passfile is null
-                && thrown.Message.Contains("assword", StringComparison.Ordinal) =>
+                && thrown.Message.StartsWith("No password", StringComparison.Ordinal) =>
                 $"The database {place} requires a password for user {connection.Username}, but none is set.",
             NpgsqlException or SocketException or TimeoutException or IOException or ArgumentException
                 or NotSupportedException or InvalidOperationException =>

@@ -230,11 +230,10 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         });
         _reads = _database.CreateSource(name, settings =>
         {
-            settings.MinPoolSize = 0;
-            settings.MaxPoolSize = _options.ReadConnections;
+            settings.Pooling = false;
             settings.Timeout = silence;
             settings.CommandTimeout = silence;
-            settings.MaxAutoPrepare = 48;
+            settings.MaxAutoPrepare = 96;
             settings.AutoPrepareMinUsages = 3;
         });
     }
@@ -264,7 +263,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         }
 
         var pool = new ReadPool(_reads, options, _availability, _metrics);
-        _pool = pool;
+        (_pool, _database.Spares) = (pool, pool.Connections);
         _retiredPosition = await pool.ReadAsync(ReadRetiredPositionAsync, fence, cancellationToken)
             .ConfigureAwait(false);
         var feed = new ChangeFeed(_lanes, ApplicationName(fence), _availability, options, WatchedBeat(fence), log);
@@ -300,7 +299,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
         await CountSpoolAsync("", cancellationToken).ConfigureAwait(false);
-        CreateJobs(sealedBodies, removed, log);
+        await CreateJobsAsync(sealedBodies, removed, log, cancellationToken).ConfigureAwait(false);
         foreach (var writer in _writers)
         {
             writer.Start();
@@ -326,13 +325,18 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             connection, "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2",
             cancellationToken, node.Id.Value, _options.CommitConnections).ConfigureAwait(false);
 
-    private void CreateJobs(SealedBodyStore bodies, RemovedStore removed, ILogger log)
+    private async Task CreateJobsAsync(
+        SealedBodyStore bodies, RemovedStore removed, ILogger log, CancellationToken cancellationToken)
     {
+        var probe = new DatabaseProbe(_database, _pool!, _time);
+        await probe.StartAsync(cancellationToken).ConfigureAwait(false);
+        _metrics.ObserveDatabase(probe);
         Sweeper = new(bodies, removed, _options.Sweeps, _metrics, _time, log);
         Sweeper.Add("text-index", new TextIndexSweeper(Engine, _time).SweepBatchAsync);
         Sweeper.Add("counter-merge", stop => CounterMerge.RunBatchAsync(Engine, stop));
         Sweeper.Add(AutovacuumSettings.CreateJob(Engine, _options.Sweeps.Interval * 5));
         Sweeper.Add(new("queue-length", JobScope.Node, CountInterval, CountSpoolAsync) { FirstDelay = CountInterval });
+        Sweeper.Add(probe.CreateJob());
         _jobs = _options.RunsOwnJobs ? new JobRunner(_time, log, JobStore).Start(Sweeper.Jobs) : null;
     }
 

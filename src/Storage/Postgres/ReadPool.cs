@@ -1,4 +1,6 @@
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -11,44 +13,35 @@ internal sealed class ReadPool(
     DatabaseSource source, PostgresStoreOptions options, Availability availability, StorageMetrics metrics)
     : IDisposable
 {
-    private DatabaseSource _source = source;
-    private readonly SemaphoreSlim _free = new(options.ReadConnections, options.ReadConnections);
+    /// <summary>All but one of these can replace a connection of another kind that cannot be reopened.</summary>
+    private const int Reserve = 3;
+
+    // Searches and exports get half of the connections, and those of one tenant get a quarter.
+    private readonly SemaphoreSlim _bulk = new(Math.Max(1, options.ReadConnections / 2));
+    private readonly KeyedSlots<TenantId> _bulkOfTenant = new(Math.Max(1, options.ReadConnections / 4));
     private readonly SemaphoreSlim _turn = new(1, 1);
     private int _waiting;
 
+    public ConnectionPool Connections { get; } =
+        new(source, options.ReadConnections, Math.Min(Reserve, options.ReadConnections));
+
     public void Dispose()
     {
-        _free.Dispose();
-        _turn.Dispose();
+        Connections.Dispose();
+        _bulk.Dispose();
     }
 
     /// <summary>Switches later reads to the given connection source.</summary>
-    public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
+    public void Take(DatabaseSource next) => Connections.Take(next);
 
     /// <exception cref="StoreUnavailableException">
     /// The database is unavailable, or too many reads are waiting.
     /// </exception>
-    public async ValueTask<TResult> ReadAsync<TState, TResult>(
+    public ValueTask<TResult> ReadAsync<TState, TResult>(
         Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
-        CancellationToken cancellationToken)
-    {
-        await WaitAsync(_free, cancellationToken).ConfigureAwait(false);
-        metrics.Reads.Add(1);
-        try
-        {
-            await using var connection =
-                await Volatile.Read(ref _source).OpenAsync(cancellationToken).ConfigureAwait(false);
-            return await read(connection, state, cancellationToken).ConfigureAwait(false);
-        }
-        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
-        {
-            throw PostgresErrors.Unavailable(thrown);
-        }
-        finally
-        {
-            _free.Release();
-        }
-    }
+        CancellationToken cancellationToken) => BulkReads.Tenant is { } tenant
+            ? RunInShareAsync(tenant, read, state, cancellationToken)
+            : RunAsync(read, state, cancellationToken);
 
     /// <summary>
     /// Runs an administrative transaction, which may take long and is not cancelled once started. It is committed when
@@ -57,7 +50,7 @@ internal sealed class ReadPool(
     public async Task<TResult> WriteAsync<TResult>(
         Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
     {
-        return await ReadAsync(
+        return await RunAsync(
             static async (connection, work, stop) =>
             {
                 stop.ThrowIfCancellationRequested();
@@ -78,7 +71,7 @@ internal sealed class ReadPool(
     public async Task<TResult> WriteInTurnAsync<TResult>(
         Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
     {
-        await WaitAsync(_turn, cancellationToken).ConfigureAwait(false);
+        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             return await WriteAsync(write, cancellationToken).ConfigureAwait(false);
@@ -89,7 +82,49 @@ internal sealed class ReadPool(
         }
     }
 
-    private async ValueTask WaitAsync(SemaphoreSlim semaphore, CancellationToken cancellationToken)
+    private async ValueTask<TResult> RunInShareAsync<TState, TResult>(
+        TenantId tenant, Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
+        CancellationToken cancellationToken)
+    {
+        // A read inside this one must not wait for the share that this one holds.
+        BulkReads.Suspend();
+        return await _bulkOfTenant.RunAsync(
+            tenant,
+            async () =>
+            {
+                await _bulk.WaitAsync(cancellationToken).ConfigureAwait(false);
+                try
+                {
+                    return await RunAsync(read, state, cancellationToken).ConfigureAwait(false);
+                }
+                finally
+                {
+                    _bulk.Release();
+                }
+            },
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    private async ValueTask<TResult> RunAsync<TState, TResult>(
+        Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var loan = await RentAsync(cancellationToken).ConfigureAwait(false);
+            metrics.Reads.Add(1);
+            loan.HasFailed = true;
+            var result = await read(loan.Connection, state, cancellationToken).ConfigureAwait(false);
+            loan.HasFailed = false;
+            return result;
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            throw PostgresErrors.Unavailable(thrown);
+        }
+    }
+
+    private async ValueTask<ConnectionPool.Loan> RentAsync(CancellationToken cancellationToken)
     {
         if (availability.IsUnreachable)
         {
@@ -104,7 +139,7 @@ internal sealed class ReadPool(
 
         try
         {
-            await semaphore.WaitAsync(cancellationToken).ConfigureAwait(false);
+            return await Connections.RentAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
         {

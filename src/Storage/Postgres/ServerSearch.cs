@@ -10,7 +10,8 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 /// <param name="servers">The server names, for messages.</param>
 /// <param name="connect">Creates a data source for the server with the given index.</param>
-internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, NpgsqlDataSource> connect)
+internal sealed class ServerSearch(
+    ImmutableArray<string> servers, DatabaseLogin login, Func<int, NpgsqlDataSource> connect)
 {
     /// <summary>The time limit of one search. The next search starts on demand.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(4);
@@ -69,7 +70,7 @@ internal sealed class ServerSearch(ImmutableArray<string> servers, Func<int, Npg
         {
             try
             {
-                await using var connection = await source.OpenConnectionAsync(stop.Token).ConfigureAwait(false);
+                await using var connection = await login.OpenAsync(source, stop.Token).ConfigureAwait(false);
                 return server;
             }
             catch (Exception thrown)

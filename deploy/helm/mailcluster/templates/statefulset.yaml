@@ -149,6 +149,9 @@ spec:
               readOnly: true
             - name: tmp
               mountPath: /tmp
+            - name: database-passfile
+              mountPath: /run/mailcluster/database
+              readOnly: true
             {{- if (.Values.masterKey).secretName }}
             - name: master-key
               mountPath: /run/mailcluster/master-key
@@ -174,6 +177,15 @@ spec:
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
+        # For Passfile=/run/mailcluster/database/pgpass. Unlike a variable, the file follows changes of the secret.
+        - name: database-passfile
+          secret:
+            secretName: {{ .Values.database.secretName | quote }}
+            optional: true
+            defaultMode: 0440
+            items:
+              - key: {{ .Values.database.passfileKey | default "pgpass" | quote }}
+                path: pgpass
         {{- with (.Values.masterKey).secretName }}
         - name: master-key
           secret:

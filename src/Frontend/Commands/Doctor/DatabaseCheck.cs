@@ -46,6 +46,7 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
             [
                 .. await CheckContentAsync(_opened, cancellationToken),
                 .. await CheckConnectionsAsync(_opened, cancellationToken),
+                .. await DatabaseTimes.CheckAsync(_opened, context.Time, cancellationToken),
                 .. _opened.Advice.Select(advice => Finding.Warning(
                     subject, advice, "Change this setting in postgresql.conf, or accept the risk (see deployment.md).")),
             ];

@@ -1,0 +1,270 @@
+using System.Data;
+using Npgsql;
+
+namespace MailCluster.Storage.Postgres;
+
+/// <summary>
+/// Lends connections in the order of the requests. A caller gets the first one that is returned or newly opened, and
+/// fails only if the pool has none and cannot open one. Npgsql's pool fails the caller whose attempt was refused, and
+/// closes working connections before it knows that it can replace them.
+/// </summary>
+/// <param name="source">A source without the driver's pooling.</param>
+/// <param name="reserve">How many connections stay open while they are not needed.</param>
+internal sealed class ConnectionPool(DatabaseSource source, int size, int reserve = 1) : IDisposable
+{
+    private static readonly TimeSpan s_refusalPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeProvider s_time = TimeProvider.System;
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The last one is lent first, so that the others can reach the idle limit.</summary>
+    private readonly List<Loan> _idle = [];
+    private readonly LinkedList<TaskCompletionSource<Loan>> _waiting = [];
+    private DatabaseSource _source = source;
+    private int _open;
+    private int _opening;
+    private bool _isRefused;
+    private bool _isPausing;
+    private bool _isDisposed;
+
+    /// <summary>Switches to another source. Connections of the old one are not lent again.</summary>
+    public void Take(DatabaseSource next) => Change(() => _source = next);
+
+    public void Dispose() => Change(() => _isDisposed = true);
+
+    /// <exception cref="NpgsqlException">No connection is open, and none could be opened.</exception>
+    public async ValueTask<Loan> RentAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        LinkedListNode<TaskCompletionSource<Loan>> request;
+        lock (_gate)
+        {
+            if (_idle is [.., var last] && IsUsable(last))
+            {
+                return TakeIdle();
+            }
+
+            request = _waiting.AddLast(
+                new TaskCompletionSource<Loan>(TaskCreationOptions.RunContinuationsAsynchronously));
+            Dispatch();
+        }
+
+        return await WaitAsync(request, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Finds the idle connections that have broken, before a caller gets one of them.</summary>
+    public void TestIdle() => Change(() =>
+    {
+        _idle.ForEach(Test);
+        _idle.Clear();
+    });
+
+    /// <summary>Removes a connection from the pool for good. Returns null instead of the last one.</summary>
+    public async Task<NpgsqlConnection?> GiveUpAsync(CancellationToken cancellationToken)
+    {
+        if (Volatile.Read(ref _open) < 2)
+        {
+            return null;
+        }
+
+        var loan = await RentAsync(cancellationToken).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (_open > 1)
+            {
+                _open--;
+                return loan.Connection;
+            }
+        }
+
+        loan.Dispose();
+        return null;
+    }
+
+    /// <summary>
+    /// Opens at least one connection, which tests the login, and as many as the reserve lacks. Idle connections that
+    /// are older than <paramref name="lifetime"/> are closed once that has succeeded.
+    /// </summary>
+    public async Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken)
+    {
+        for (var opened = 0; opened < reserve && (opened == 0 || Volatile.Read(ref _open) < reserve); opened++)
+        {
+            var from = Volatile.Read(ref _source);
+            var loan = new Loan(this, from, await from.OpenNewAsync(cancellationToken).ConfigureAwait(false));
+            Change(() =>
+            {
+                _isRefused = false;
+                CloseIdle(old => s_time.GetElapsedTime(old.Opened) > lifetime);
+                _idle.Insert(0, loan);
+                if (++_open > reserve || _open + _opening > size)
+                {
+                    CloseIdle(loan.Equals);
+                }
+            });
+        }
+    }
+
+    private async Task<Loan> WaitAsync(
+        LinkedListNode<TaskCompletionSource<Loan>> request, CancellationToken cancellationToken)
+    {
+        await using var cancellation = cancellationToken.Register(() => Change(() =>
+        {
+            if (request.Value.TrySetCanceled(cancellationToken))
+            {
+                _waiting.Remove(request);
+            }
+        }));
+        return await request.Value.Task.ConfigureAwait(false);
+    }
+
+    private void Change(Action change)
+    {
+        lock (_gate)
+        {
+            change();
+            Dispatch();
+        }
+    }
+
+    /// <summary>Serves the waiting callers, and opens connections for the rest. Call it under the lock.</summary>
+    private void Dispatch()
+    {
+        CloseIdle(loan => !IsUsable(loan));
+        while (_idle.Count > 0 && _waiting.First is { } request)
+        {
+            _waiting.RemoveFirst();
+            request.Value.SetResult(TakeIdle());
+        }
+
+        if (_isDisposed)
+        {
+            FailWaiting(new NpgsqlException("The store is closed."));
+        }
+
+        var attemptsMax = !_isRefused ? size : _isPausing && _open > 0 ? 0 : 1;
+        for (; _opening < Math.Min(_waiting.Count, attemptsMax) && _open + _opening < size; _opening++)
+        {
+            _ = Task.Run(OpenAsync);
+        }
+    }
+
+    private bool IsUsable(Loan loan) => !_isDisposed && loan.Source == _source && loan.Server == _source.Server;
+
+    private Loan TakeIdle()
+    {
+        var loan = _idle[^1];
+        _idle.RemoveAt(_idle.Count - 1);
+        return loan;
+    }
+
+    private void CloseIdle(Predicate<Loan> match)
+    {
+        while (_idle.FindIndex(match) is >= 0 and var at)
+        {
+            Close(_idle[at]);
+            _idle.RemoveAt(at);
+        }
+    }
+
+    private void Close(Loan loan)
+    {
+        _open--;
+        _ = Task.Run(() => loan.Connection.DisposeAsync().AsTask());
+    }
+
+    private void FailWaiting(Exception failure)
+    {
+        foreach (var request in _waiting)
+        {
+            request.SetException(failure);
+        }
+
+        _waiting.Clear();
+    }
+
+    private async Task OpenAsync()
+    {
+        var from = Volatile.Read(ref _source);
+        try
+        {
+            var loan = new Loan(this, from, await (Volatile.Read(ref _open) == 0
+                ? from.OpenAsync(CancellationToken.None)
+                : from.OpenNewAsync(CancellationToken.None)).ConfigureAwait(false));
+            Change(() =>
+            {
+                (_opening, _open, _isRefused) = (_opening - 1, _open + 1, false);
+                _idle.Add(loan);
+            });
+        }
+        catch (Exception thrown)
+        {
+            Change(() =>
+            {
+                (_opening, _isRefused, _isPausing) = (_opening - 1, true, true);
+                if (_open + _opening == 0 && from == _source)
+                {
+                    FailWaiting(thrown);
+                }
+            });
+            await Task.Delay(s_refusalPause, s_time).ConfigureAwait(false);
+            Change(() => _isPausing = false);
+        }
+    }
+
+    private void Return(Loan loan)
+    {
+        lock (_gate)
+        {
+            if (loan.Connection.FullState != ConnectionState.Open)
+            {
+                // The others may have broken for the same reason.
+                Close(loan);
+                TestIdle();
+            }
+            else if (loan.HasFailed)
+            {
+                Test(loan);
+            }
+            else
+            {
+                loan.Used = s_time.GetTimestamp();
+                _idle.Add(loan);
+                if (_open > reserve && !_isRefused && s_time.GetElapsedTime(_idle[0].Used) > s_idleMax)
+                {
+                    CloseIdle(_idle[0].Equals);
+                }
+            }
+
+            Dispatch();
+        }
+    }
+
+    /// <summary>Keeps the connection if it answers, and ends any transaction that was left open.</summary>
+    private void Test(Loan loan) => _ = Task.Run(async () =>
+    {
+        Task test = Sql.RunAsync(loan.Connection, "BEGIN; ROLLBACK", CancellationToken.None).AsTask();
+        await test.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        loan.HasFailed = false;
+        Change(test.IsCompletedSuccessfully ? () => _idle.Add(loan) : () => Close(loan));
+    });
+
+    /// <summary>A borrowed connection. Dispose of the loan once, and never of the connection.</summary>
+    public sealed class Loan(ConnectionPool pool, DatabaseSource from, NpgsqlConnection connection) : IDisposable
+    {
+        public NpgsqlConnection Connection => connection;
+
+        /// <summary>Set this after an error that may have left a transaction or a reader open.</summary>
+        public bool HasFailed { get; set; }
+
+        public DatabaseSource Source { get; } = from;
+
+        public int Server { get; } = from.Server;
+
+        public long Opened { get; } = s_time.GetTimestamp();
+
+        public long Used { get; set; } = s_time.GetTimestamp();
+
+        public void Dispose() => pool.Return(this);
+    }
+}
