@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Streams;
+using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Text;
 
@@ -52,7 +53,8 @@ internal sealed record ClusterAddress(IPEndPoint Listens, string Advertised, boo
 }
 
 /// <summary>
-/// Derives Akka's timeouts from the lease duration, so that Akka detects a failure before a lease expires.
+/// Derives Akka's timeouts from the lease duration, so that Akka detects a failure before a lease expires. Gossip,
+/// retries and the heartbeats that a peer with a shorter lease expects follow <see cref="MembershipOptions.Pace"/>.
 /// </summary>
 internal static class ClusterSettings
 {
@@ -60,17 +62,24 @@ internal static class ClusterSettings
         "MailCluster.Frontend.Cluster.cluster.conf", typeof(ClusterSettings).Assembly)
         .WithFallback(ActorMaterializer.DefaultConfig());
 
-    public static Config Of(NodePeer self, TimeSpan lease, ClusterAddress address)
+    public static Config Of(NodePeer self, MembershipOptions options, ClusterAddress address)
     {
-        // A fraction of the lease. Small fractions are capped at Akka's default of one second.
-        string Part(double part) => string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Math.Min(lease.TotalMilliseconds * part, 1000 * Math.Max(1, part * 10)):0}ms");
+        static string Text(double milliseconds) => string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0}ms");
+        string Paced(double part) => Text(options.Pace.TotalMilliseconds * part);
+
+        // A fraction of the lease, of which at most ten seconds count.
+        string Part(double part) => Text(Math.Min(options.LeaseDuration.TotalMilliseconds, 10_000) * part);
+
+        // A hand-over of the coordinator is retried for six leases, because its previous node may have died.
+        var handOverRetries = (int)(75 * (options.LeaseDuration / options.Pace));
+
+        // Akka asks further nodes for the coordinator's state after a fifth of this time, which a drain can wait for.
+        var stateTimeout = Text(Math.Min(options.LeaseDuration.TotalMilliseconds * 0.2, 1000));
         return ConfigurationFactory.ParseString(
             $$"""
             akka {
               remote {
-                retry-gate-closed-for = {{Part(0.1)}}
+                retry-gate-closed-for = {{Paced(0.1)}}
                 handshake-timeout = {{Part(1)}}
                 dot-netty.tcp {
                   hostname = "{{address.Listens.Address}}"
@@ -82,13 +91,13 @@ internal static class ClusterSettings
                   connection-timeout = {{Part(1)}}
                 }
                 transport-failure-detector {
-                  heartbeat-interval = {{Part(0.2)}}
+                  heartbeat-interval = {{Paced(0.2)}}
                   acceptable-heartbeat-pause = {{Part(1)}}
                 }
               }
               cluster {
                 roles = ["{{MemberIdentity.RoleOf(self)}}"]
-                seed-node-timeout = {{Part(0.2)}}
+                seed-node-timeout = {{Paced(0.2)}}
                 retry-unsuccessful-join-after = {{Part(0.4)}}
                 failure-detector {
                   heartbeat-interval = {{Part(0.2)}}
@@ -96,17 +105,20 @@ internal static class ClusterSettings
                   expected-response-after = {{Part(0.2)}}
                   min-std-deviation = 50ms
                 }
-                unreachable-nodes-reaper-interval = {{Part(0.1)}}
-                leader-actions-interval = {{Part(0.04)}}
-                gossip-interval = {{Part(0.08)}}
-                periodic-tasks-initial-delay = {{Part(0.04)}}
-                singleton { hand-over-retry-interval = {{Part(0.08)}}, min-number-of-hand-over-retries = 75 }
+                unreachable-nodes-reaper-interval = {{Paced(0.1)}}
+                leader-actions-interval = {{Paced(0.04)}}
+                gossip-interval = {{Paced(0.08)}}
+                periodic-tasks-initial-delay = {{Paced(0.04)}}
+                singleton {
+                  hand-over-retry-interval = {{Paced(0.08)}}
+                  min-number-of-hand-over-retries = {{handOverRetries}}
+                }
                 sharding {
-                  lease-retry-interval = {{Part(0.08)}}
-                  retry-interval = {{Part(0.08)}}
-                  coordinator-failure-backoff = {{Part(0.2)}}
-                  waiting-for-state-timeout = {{Part(0.2)}}
-                  updating-state-timeout = {{Part(0.2)}}
+                  lease-retry-interval = {{Paced(0.08)}}
+                  retry-interval = {{Paced(0.08)}}
+                  coordinator-failure-backoff = {{Paced(0.2)}}
+                  waiting-for-state-timeout = {{stateTimeout}}
+                  updating-state-timeout = {{stateTimeout}}
                 }
               }
             }

@@ -46,7 +46,7 @@ internal sealed class ClusterSystem : IClusterSystem
         _claims = new(dependencies, lease, owners);
         _system = NodeActors.Create(
             ClusterAddress.System, identity.Node,
-            ClusterSettings.Of(lease.Self, dependencies.Options.LeaseDuration, identity.Address),
+            ClusterSettings.Of(lease.Self, dependencies.Options, identity.Address),
             [new ClusterSetup(_claims), .. links.Setups(identity.Entities.Relay!, identity.Identity.Cluster)]);
         _cluster = Akka.Cluster.Cluster.Get(_system);
         _guard = new ShutdownGuard(_system);
@@ -160,8 +160,7 @@ internal sealed class ClusterSystem : IClusterSystem
         }
 
         // Do not wait for a node that was just killed: it still has a lease, but has stopped renewing it.
-        var missing = members.Where(
-            node => node.LeaseLeft > _dependencies.Options.LeaseDuration / 2 && !_links.IsUp(node.Peer)).ToList();
+        var missing = members.Where(node => _owners.Leases.IsRenewing(node) && !_links.IsUp(node.Peer)).ToList();
         if (missing.Count > 0)
         {
             Missing(missing, since);

@@ -1,3 +1,5 @@
+using MailCluster.Actors.Cluster;
+
 namespace MailCluster.Cluster;
 
 /// <summary>Limits and intervals of the links between nodes.</summary>
@@ -31,7 +33,7 @@ internal sealed record LinkOptions
     /// <summary>Returns options whose intervals and timeouts suit the given lease duration.</summary>
     public static LinkOptions For(TimeSpan lease) => new()
     {
-        HelloInterval = Min(lease / 10, TimeSpan.FromSeconds(1)),
+        HelloInterval = new MembershipOptions { LeaseDuration = lease }.Pace / 10,
         AnswerTimeout = Min(lease, TimeSpan.FromSeconds(10)) * 2,
     };
 

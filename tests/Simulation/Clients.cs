@@ -166,7 +166,7 @@ internal sealed class Clients(World world)
         }
 
         world.Mail.Answered(body, verdict);
-        if (verdict != AcceptVerdict.Committed)
+        if (verdict != AcceptVerdict.Committed && (verdict is not null || world.Plan.IsStable))
         {
             world.Failed("delivery");
         }

@@ -151,7 +151,14 @@ internal sealed class Faults(World world)
     private async Task SlowCommitsAsync(Chance chance)
     {
         world.Database.Slowness = chance.Between(10, 400);
+        if (world.Plan.HasSlowDisk)
+        {
+            var longest = chance.Between(300, 5000);
+            world.Tables.CommitTime = () => chance.Milliseconds(longest / 2, longest);
+        }
+
         await world.WaitAsync(chance.Milliseconds(500, 4000));
+        world.Tables.CommitTime = static () => TimeSpan.Zero;
         world.Database.Slowness = 1;
     }
 

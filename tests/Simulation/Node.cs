@@ -21,6 +21,7 @@ internal sealed class Node
 
     private readonly World _world;
     private readonly Chance _chance;
+    private readonly TimeSpan _lease;
     private bool _isCutOff;
     private TimeSpan _skew;
 
@@ -28,6 +29,7 @@ internal sealed class Node
     {
         _world = world;
         _chance = world.Chance.Split();
+        _lease = world.Plan.Leases[number % world.Plan.Leases.Length];
         Name = $"node{number}";
         Process = new SimulatedProcess(world.Scheduler);
         Start();
@@ -125,7 +127,7 @@ internal sealed class Node
     {
         while (true)
         {
-            var parts = new NodeParts(_world, Name, process, _chance.Split());
+            var parts = new NodeParts(_world, Name, _lease, process, _chance.Split());
             parts.CutOff(_isCutOff);
             Parts = parts;
             try
@@ -148,8 +150,6 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     /// <summary>Limits the backoff to a time that a run can wait for.</summary>
     private static readonly SpoolOptions SpoolPaces = new() { MaxBackoff = TimeSpan.FromSeconds(5) };
 
-    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(20);
-
     private readonly World _world;
     private readonly SimulatedProcess _process;
     private readonly Chance _chance;
@@ -158,7 +158,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     private NodeLinks? _links;
     private bool _isCutOff;
 
-    public NodeParts(World world, string name, SimulatedProcess process, Chance chance)
+    public NodeParts(World world, string name, TimeSpan lease, SimulatedProcess process, Chance chance)
     {
         _world = world;
         _process = process;
@@ -167,7 +167,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         _clusterStore = new NodeClusterStore(world.Tables.Connect(), process);
         Member = new ClusterMember(
             _clusterStore, new NodeRegistration(name, name + ":7000", "1.0", WireFrames.Version),
-            new MembershipOptions(), process.Time, new ClusterMetrics(world.Meters), _log);
+            new MembershipOptions { LeaseDuration = lease }, process.Time, new ClusterMetrics(world.Meters), _log);
     }
 
     public ClusterMember Member { get; }
@@ -252,7 +252,7 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public async Task<bool> DrainAsync()
     {
-        using var timeout = new CancellationTokenSource(DrainTimeout, _process.Time);
+        using var timeout = new CancellationTokenSource(_world.Plan.Leases.Max() * 8, _process.Time);
         var isDrained = await Member.DrainAsync(timeout.Token);
         await _world.Permits.ClosedAsync(_process, timeout.Token);
         while (Commands > 0 && !timeout.IsCancellationRequested)

@@ -57,6 +57,12 @@ internal sealed record Plan
 {
     public required int Nodes { get; init; }
 
+    /// <summary>The leases that the nodes get in turn. The default is short, so that most faults outlast it.</summary>
+    public ImmutableArray<TimeSpan> Leases { get; init; } = [TimeSpan.FromSeconds(2.5)];
+
+    /// <summary>If true, <see cref="Fault.SlowCommits"/> adds up to five seconds, also to renewals.</summary>
+    public bool HasSlowDisk { get; init; }
+
     public int Shards { get; init; } = World.Shards;
 
     public required ImmutableArray<int> MailboxesOfTenants { get; init; }
@@ -86,7 +92,8 @@ internal sealed record Plan
 
     /// <summary>Whether no fault in the plan can make a node lose a shard or link unexpectedly.</summary>
     public bool IsStable => Faults.All(fault =>
-        fault is Fault.Restart or Fault.RollingRestart or Fault.Join or Fault.ClockJump or Fault.SlowCommits);
+        fault is Fault.Restart or Fault.RollingRestart or Fault.Join or Fault.ClockJump
+        || (fault == Fault.SlowCommits && !HasSlowDisk));
 
     public static Plan Draw(Chance chance)
     {

@@ -6,7 +6,8 @@ namespace MailCluster.Simulation;
 /// <summary>
 /// Runs as a test project, or with <c>--seeds N [--from S]</c>, <c>--seed S [--trace]</c>, <c>--traces FROM COUNT</c>
 /// or <c>--planted BUG --seeds N</c>. <c>--hand-off S</c> traces one double drain, <c>--hand-offs N</c> runs many, and
-/// <c>--nodes N</c> measures a large cluster.
+/// <c>--nodes N</c> measures a large cluster. <c>--wait DELAYS</c> before <c>--seed S</c> or <c>--seeds N</c> runs
+/// <see cref="WaitingRun"/>.
 /// </summary>
 internal static class Program
 {
@@ -28,6 +29,10 @@ internal static class Program
                 return Show(HandOffRun.Of((ulong)Number(seed), Console.Out));
             case ["--hand-offs", var count]:
                 return Many(1, Number(count), static seed => HandOffRun.Of(seed));
+            case ["--wait", var delays, "--seed", var seed]:
+                return Show(WaitingRun.Of((ulong)Number(seed), Enum.Parse<Delays>(delays), Console.Out));
+            case ["--wait", var delays, "--seeds", var count]:
+                return Many(1, Number(count), seed => WaitingRun.Of(seed, Enum.Parse<Delays>(delays)));
             case ["--nodes", var count]:
                 return Show(LargeClusterRun.Of((int)Number(count), Console.Out));
             case ["--traces", var from, var count]:

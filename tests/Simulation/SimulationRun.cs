@@ -1,3 +1,5 @@
+using MailCluster.Actors.Cluster;
+
 namespace MailCluster.Simulation;
 
 /// <summary>
@@ -5,7 +7,8 @@ namespace MailCluster.Simulation;
 /// </summary>
 internal static class SimulationRun
 {
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
+    /// <summary>The time that the cluster gets to recover, after the longest lease.</summary>
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(17.5);
 
     /// <summary>The virtual time after which an unanswered request is considered stuck.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -13,8 +16,8 @@ internal static class SimulationRun
     /// <summary>With every fourth seed, clients also move messages between mailboxes.</summary>
     public static RunResult Of(ulong seed, TextWriter? trace = null, Planted planted = Planted.None) =>
         Of(
-            seed, new World(seed, trace, planted), static world => world.Faults.RunAsync(world.Chance.Split()),
-            movers: seed % 4 == 1 ? 2 : 0);
+            seed, new World(seed, trace, planted, plan => Vary(plan, seed)),
+            static world => world.Faults.RunAsync(world.Chance.Split()), movers: seed % 4 == 1 ? 2 : 0);
 
     /// <param name="disturb">Runs beside the clients.</param>
     /// <param name="startsBalanced">If true, clients start only when the nodes have their shards.</param>
@@ -35,6 +38,14 @@ internal static class SimulationRun
         world.Meters.Dispose();
         return new RunResult(seed, failure, world.Events.Trace, world.Plan, world.Counts);
     }
+
+    /// <summary>A fifth of the runs have a slow disk, and another fifth have nodes with different leases.</summary>
+    private static Plan Vary(Plan plan, ulong seed) => (seed % 5) switch
+    {
+        1 => plan with { HasSlowDisk = true },
+        2 => plan with { Leases = plan.Leases.Add(new MembershipOptions().LeaseDuration) },
+        _ => plan,
+    };
 
     private static async Task WatchAsync(World world, Task living)
     {
@@ -82,7 +93,7 @@ internal static class SimulationRun
         await disturb(world);
         await world.Faults.HealAsync();
         await Task.WhenAll(clients);
-        await world.WaitAsync(Settling);
+        await world.WaitAsync(Settling + world.Plan.Leases.Max());
         world.Mail.CheckEnd();
         await world.FolderClients.CheckIdlersAsync();
         await world.Clients.CheckPermitsAsync(chance);

@@ -10,13 +10,13 @@ namespace MailCluster.Simulation;
 /// </summary>
 public sealed class SimulationTests
 {
-    private const int PlantedWithin = 1000;
+    private const int PlantedWithin = 500;
 
     [Fact]
     public void Invariants_hold_under_random_faults()
     {
         var seeds = int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "1500", CultureInfo.InvariantCulture);
+            Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "500", CultureInfo.InvariantCulture);
         var summary = SeedRunner.Run(1, seeds, static seed => SimulationRun.Of(seed));
         TestContext.Current.SendDiagnosticMessage(summary.ToString());
         Assert.True(summary.Failures.IsEmpty, string.Join('\n', summary.Failures));

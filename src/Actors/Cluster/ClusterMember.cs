@@ -345,7 +345,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         _systems?.Expect([.. table.Nodes.Where(node => node.Id != lease.Self.Id && node.State != NodeState.Down)]);
         if (lease.IsGood)
         {
-            _dead.Look(table, lease);
+            _dead.Look(table, lease, Owners.Leases);
             LookOutside(table, held);
         }
 
@@ -392,16 +392,17 @@ internal sealed class ClusterMember : IAsyncDisposable
             _ = ReportAsync(held.Lease, unreached);
         }
 
-        if (!Reachability.Outside(table.Nodes, _dependencies.Options.LeaseDuration / 2).Contains(held.Lease.Self))
+        var leases = Owners.Leases;
+        if (!Reachability.Outside([.. table.Nodes.Where(leases.IsRenewing)], TimeSpan.Zero).Contains(held.Lease.Self))
         {
             _outsideSince = 0;
             return;
         }
 
         _outsideSince = _outsideSince == 0 ? _dependencies.Time.GetTimestamp() : _outsideSince;
-        // Nodes may detect a failure half a second apart. Acting sooner could make the wrong node leave.
-        if (_dependencies.Time.GetElapsedTime(_outsideSince) >= _dependencies.Options.LeaseDuration / 2
-            && held.Outside.TrySetResult())
+        // Nodes detect a failure at different times, and a dead one still counts as renewing for half of its lease.
+        // Acting sooner could make the wrong node leave.
+        if (_dependencies.Time.GetElapsedTime(_outsideSince) >= leases.Longest / 2 && held.Outside.TrySetResult())
         {
             ClusterLog.Outside(_dependencies.Log, string.Join(", ", table.Nodes
                 .Where(node => unreached.Contains(node.Id) || node.Unreached.Contains(held.Lease.Self.Id))

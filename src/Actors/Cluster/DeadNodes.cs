@@ -13,7 +13,7 @@ internal sealed class DeadNodes(MemberDependencies dependencies, Action done)
     private bool _isUnderWay;
 
     /// <param name="table">The cluster table, freshly read. One caller at a time.</param>
-    public void Look(ClusterTable table, NodeLease lease)
+    public void Look(ClusterTable table, NodeLease lease, LeaseLengths leases)
     {
         var dead = Dead(table, lease.Self);
         foreach (var gone in _seen.Keys.Except(dead).ToList())
@@ -28,7 +28,7 @@ internal sealed class DeadNodes(MemberDependencies dependencies, Action done)
             _ = _seen.TryAdd(peer, dependencies.Time.GetTimestamp());
 
             // After a database outage the peer may still recover, so wait until our own renewals are regular again.
-            if (!Volatile.Read(ref _isUnderWay) && (lease.IsSteady || IsGone(table, peer))
+            if (!Volatile.Read(ref _isUnderWay) && (lease.IsSteadyFor(leases.Of(peer)) || IsGone(table, peer))
                 && dependencies.Time.GetElapsedTime(_seen[peer]) >= dependencies.Options.ClaimStagger * rank)
             {
                 Volatile.Write(ref _isUnderWay, true);

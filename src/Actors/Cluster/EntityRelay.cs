@@ -58,7 +58,7 @@ internal sealed class EntityRelay
 
     public ILogger Log { get; }
 
-    /// <summary>Sends a request to an entity, and repeats it while the entity's shard moves.</summary>
+    /// <summary>Sends a request to an entity, and repeats it as long as <see cref="HandOffs"/> allows.</summary>
     /// <param name="isRepeatable">
     /// True if handling the request twice does no harm. It is then also repeated after a lost reply.
     /// </param>
@@ -73,6 +73,9 @@ internal sealed class EntityRelay
         where TReply : notnull
     {
         var (since, seen) = (Time.GetTimestamp(), Owners.Find(to.Shard));
+
+        // A repeated write needs as much time for its commit as the first attempt had.
+        var step = deadline > _options.Extension ? deadline : _options.Extension;
         for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
             var hint = Owners.Find(to.Shard);
@@ -116,15 +119,15 @@ internal sealed class EntityRelay
         bool MayRepeat(AskFailure why) => why == AskFailure.NotHere
             || (why is AskFailure.Interrupted or AskFailure.DeadlinePassed
                 && (isRepeatable || write is { IsKeyChecked: true }
-                    || (message is IResetByMove && HandOffs.MayDelay(to.Shard, seen))));
+                    || (message is IResetByMove && HandOffs.MayWait(message, to.Shard, seen))));
 
         TimeSpan TimeLeft()
         {
             var elapsed = Time.GetElapsedTime(since);
             if (elapsed >= deadline && elapsed + _options.Extension <= HandOffs.Timeout
-                && message is not IOptionalRequest && HandOffs.MayDelay(to.Shard, seen))
+                && HandOffs.MayWait(message, to.Shard, seen))
             {
-                deadline = elapsed + _options.Extension;
+                deadline = elapsed + step < HandOffs.Timeout ? elapsed + step : HandOffs.Timeout;
             }
 
             return deadline - elapsed;
@@ -133,13 +136,15 @@ internal sealed class EntityRelay
 
     /// <summary>Sends a request to an entity before it returns its task, and does not repeat it.</summary>
     /// <param name="isRepeatedAfterMove">True if the caller repeats a request that a move has interrupted.</param>
+    /// <param name="grace">How long a reply is still awaited after the deadline that the entity is given.</param>
     /// <exception cref="AskFailedException">
     /// There was no reply. After <see cref="AskFailure.NotHere"/> or <see cref="AskFailure.MailboxFull"/> nothing was
     /// done.
     /// </exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<TReply> AskOnceAsync<TReply>(
-        EntityAddress to, object message, TimeSpan deadline, bool isRepeatedAfterMove = false, WriteKey? key = null)
+        EntityAddress to, object message, TimeSpan deadline, bool isRepeatedAfterMove = false, WriteKey? key = null,
+        TimeSpan grace = default)
         where TReply : notnull
     {
         var (since, hint) = (Time.GetTimestamp(), Owners.Find(to.Shard));
@@ -169,7 +174,7 @@ internal sealed class EntityRelay
                 Deadline = After(deadline),
             };
             InlineDispatcher.TellAtOnce(region, envelope, ActorRefs.NoSender);
-            return await question.UntilAsync(deadline);
+            return await question.UntilAsync(deadline + grace);
         }
         catch (AskFailedException failure)
         {

@@ -3,15 +3,25 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>A request whose effect a move of its shard discards, so it may be repeated during a hand-off.</summary>
+/// <summary>
+/// A request whose effect a move of its shard discards. It is repeated after a lost reply, which nearly always means a
+/// move or a takeover.
+/// </summary>
 internal interface IResetByMove;
 
 /// <summary>A request whose sender goes on without a reply, so it does not wait for a slow hand-off.</summary>
 internal interface IOptionalRequest;
 
+/// <summary>A request to a limit that a listener may be set to skip if the shard's owner has failed.</summary>
+internal interface ILimitRequest
+{
+    /// <summary>If true, the request waits for a planned move, but not for a takeover.</summary>
+    bool HasFallback { get; }
+}
+
 /// <summary>
-/// Tells a planned move of a shard from a failure. Deadlines are meant for failures, so a request waits beyond its
-/// deadline for a move that is only slow (invariant I7).
+/// Decides whether a request waits beyond its deadline. It does so for a planned move (invariant I7), for a slow
+/// database (I15) and for the takeover of a dead node's shards.
 /// </summary>
 internal sealed class HandOffs(EntityRelay relay, RelayOptions options)
 {
@@ -19,19 +29,28 @@ internal sealed class HandOffs(EntityRelay relay, RelayOptions options)
     public TimeSpan Timeout => options.HandOffTimeout;
 
     /// <summary>
+    /// True while this node is a member with a lease. Every shard will then get an owner that this node can reach.
+    /// </summary>
+    public bool IsMember => relay.Owners.IsLeased && relay.Transport.Region is not null;
+
+    /// <summary>
     /// True if no node seems to have failed. Nodes that join or leave need no link, because they are in the table
     /// before their links open and after they close.
     /// </summary>
-    public bool IsHealthy => relay.Owners.IsLeased && relay.Transport.Region is not null && relay.Owners.Nodes.All(
+    private bool IsHealthy => IsMember && relay.Owners.Nodes.All(
         node => node.State == NodeState.Down || node.Id == relay.Owners.Self.Id
             || (node.LeaseLeft > TimeSpan.Zero && (node.State != NodeState.Up || relay.Transport.IsUp(node.Peer))));
 
-    /// <summary>Returns whether a hand-off may be the reason why a request to this shard has no reply.</summary>
+    /// <summary>Returns whether a request that has no reply yet should go on waiting.</summary>
     /// <param name="seen">Where the shard was when the request began to wait.</param>
-    public bool MayDelay(ShardId shard, ShardHome seen) =>
-        (seen.Kind == HomeKind.Moving || relay.Owners.Find(shard) != seen
-            || relay.Owners.Nodes.Any(static node => node.State == NodeState.Draining))
-        && IsHealthy;
+    public bool MayWait(object request, ShardId shard, ShardHome seen) => request switch
+    {
+        IOptionalRequest => false,
+        ILimitRequest { HasFallback: true } => IsHealthy
+            && (seen.Kind == HomeKind.Moving || relay.Owners.Find(shard) != seen
+                || relay.Owners.Nodes.Any(static node => node.State == NodeState.Draining)),
+        _ => IsMember,
+    };
 
     /// <summary>
     /// Akka can drop a request silently during a hand-off. A repeatable request is therefore interrupted if it still

@@ -43,7 +43,7 @@ public interface IShardHomes
     /// <summary>The table of nodes as it was last read. It is empty on a single node.</summary>
     internal ImmutableArray<NodeRow> Nodes => [];
 
-    /// <summary>True while this node has a valid lease in a cluster.</summary>
+    /// <summary>True while this node has a lease in a cluster. See <see cref="NodeLease.IsKept"/>.</summary>
     internal bool IsLeased => false;
 
     /// <summary>

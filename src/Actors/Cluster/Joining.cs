@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
@@ -8,37 +9,48 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class Joining(MemberDependencies dependencies, NodeRegistration registration)
 {
-    /// <summary>
-    /// Allows one lease period for a previous run, one for a join whose reply was lost, and some latency.
-    /// </summary>
+    /// <summary>A node that renews this often is running. One renewal can still arrive after a node's death.</summary>
+    private const int RenewalsOfRunningNode = 2;
+
+    /// <summary>How long a failing database is tried.</summary>
     private readonly TimeSpan _timeout = dependencies.Options.LeaseDuration * 2.5;
+
+    /// <summary>How long a running node with the same name gets to exit.</summary>
+    private readonly TimeSpan _exitTime = dependencies.Options.Pace * 2.5;
 
     /// <exception cref="NodeNameTakenException">A running node has the same name.</exception>
     /// <exception cref="StoreUnavailableException">The database did not respond within the time allowed.</exception>
     public async Task<NodeLease> JoinAsync(CancellationToken cancellationToken)
     {
         var since = dependencies.Time.GetTimestamp();
-        var refusals = 0;
+        NodeRow? holder = null;
+        var renewals = 0;
         while (true)
         {
             try
             {
-                var (lease, refusal) = await TryAsync(cancellationToken);
+                var (lease, refusal) = await InTimeAsync(TryAsync, cancellationToken);
                 if (lease is not null)
                 {
                     return lease;
                 }
 
-                if (dependencies.Time.GetElapsedTime(since) > _timeout)
+                // The holder's lease may be longer than this node's, so only its renewals show that it is running.
+                var before = holder;
+                holder = (await InTimeAsync(dependencies.Store.ReadAsync, cancellationToken)).Nodes.FirstOrDefault(
+                    node => node.Name.Equals(registration.Name, StringComparison.OrdinalIgnoreCase));
+                renewals = holder?.Peer != before?.Peer ? 0
+                    : holder?.LeaseLeft < before?.LeaseLeft ? renewals : renewals + 1;
+                if (renewals >= RenewalsOfRunningNode && dependencies.Time.GetElapsedTime(since) > _exitTime)
                 {
                     throw new NodeNameTakenException(
                         $"{refusal} That node is running and renews its lease. Give this node another Node.Name, "
                         + "or stop the other node.");
                 }
 
-                if (refusals++ == 0)
+                if (before is null && holder is not null)
                 {
-                    ClusterLog.NameTaken(dependencies.Log, refusal!, _timeout);
+                    ClusterLog.NameTaken(dependencies.Log, refusal!, holder.LeaseLeft);
                 }
             }
             catch (StoreUnavailableException failure) when (dependencies.Time.GetElapsedTime(since) <= _timeout)
@@ -72,14 +84,19 @@ internal sealed class Joining(MemberDependencies dependencies, NodeRegistration 
 
     private async Task<(NodeLease? Lease, string? Refusal)> TryAsync(CancellationToken cancellationToken)
     {
+        var sent = dependencies.Time.GetTimestamp();
+        var answer =
+            await dependencies.Store.JoinAsync(registration, dependencies.Options.LeaseDuration, cancellationToken);
+        return (answer.Peer is { } self ? new NodeLease(dependencies, self, sent) : null, answer.Refusal);
+    }
+
+    private async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    {
         using var timeout = dependencies.Timeout();
         using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-        var sent = dependencies.Time.GetTimestamp();
         try
         {
-            var answer =
-                await dependencies.Store.JoinAsync(registration, dependencies.Options.LeaseDuration, both.Token);
-            return (answer.Peer is { } self ? new NodeLease(dependencies, self, sent) : null, answer.Refusal);
+            return await call(both.Token);
         }
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {

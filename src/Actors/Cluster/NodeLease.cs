@@ -23,8 +23,7 @@ internal sealed class NodeLease
     {
         _dependencies = dependencies;
         Self = self;
-        var length = dependencies.Options.LeaseDuration - dependencies.Options.Margin;
-        _length = (long)(length.TotalSeconds * dependencies.Time.TimestampFrequency);
+        _length = (long)(dependencies.Options.ServingTime.TotalSeconds * dependencies.Time.TimestampFrequency);
         _sentLast = sent;
         _steadySince = sent;
         _until = sent + _length;
@@ -38,12 +37,8 @@ internal sealed class NodeLease
     /// <summary>Whether the lease holds now. Reads the clock, so a process that was paused sees its expiry.</summary>
     public bool IsGood => !_hasEnded && _dependencies.Time.GetTimestamp() < Volatile.Read(ref _until);
 
-    /// <summary>
-    /// True if the lease has been renewed without a gap for a full lease period. After a database outage, the other
-    /// nodes have then had time to renew theirs.
-    /// </summary>
-    public bool IsSteady => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
-        && _dependencies.Time.GetElapsedTime(since) >= _dependencies.Options.LeaseDuration;
+    /// <summary>True if the lease holds, or has only just expired while the database still answers renewals.</summary>
+    public bool IsKept => IsGood || (IsRenewalLate && Volatile.Read(ref _steadySince) != Never);
 
     /// <summary>True during the first lease period after the lease has expired, unless it is lost.</summary>
     public bool IsRenewalLate => !_hasEnded && Left <= TimeSpan.Zero && -Left < _dependencies.Options.LeaseDuration;
@@ -55,6 +50,14 @@ internal sealed class NodeLease
     public TimeSpan Left =>
         _dependencies.Time.GetElapsedTime(_dependencies.Time.GetTimestamp(), Volatile.Read(ref _until));
 
+    /// <summary>
+    /// True if the lease has been renewed without a gap for its own length and for that of another node's lease. After
+    /// a database outage, the other node has then had time to renew too.
+    /// </summary>
+    public bool IsSteadyFor(TimeSpan other) => IsGood && Volatile.Read(ref _steadySince) is var since and not Never
+        && _dependencies.Time.GetElapsedTime(since) is var steady
+        && steady >= _dependencies.Options.LeaseDuration && steady >= other;
+
     /// <summary>Ends the lease permanently: this incarnation stops serving.</summary>
     public void End() => (_hasLapsed, _hasEnded) = (HasLapsed, true);
 
@@ -62,7 +65,9 @@ internal sealed class NodeLease
     /// <param name="regained">Called when an expired lease becomes valid again.</param>
     public async Task RenewAsync(Action regained, CancellationToken cancellationToken)
     {
-        var wait = _dependencies.Options.RenewEvery;
+        var options = _dependencies.Options;
+        var wait = options.RenewEvery - _dependencies.Time.GetElapsedTime(_sentLast);
+        var isSlow = false;
         while (true)
         {
             if (wait > TimeSpan.Zero)
@@ -79,10 +84,10 @@ internal sealed class NodeLease
             var sent = _dependencies.Time.GetTimestamp();
             try
             {
-                using var timeout = new CancellationTokenSource(_dependencies.Options.RenewTimeout, _dependencies.Time);
+                using var timeout = new CancellationTokenSource(
+                    isSlow ? options.ServingTime : options.RenewTimeout, _dependencies.Time);
                 using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-                if (await _dependencies.Store.RenewAsync(
-                    Self, _dependencies.Options.LeaseDuration, both.Token) == RenewAnswer.Lost)
+                if (await _dependencies.Store.RenewAsync(Self, options.LeaseDuration, both.Token) == RenewAnswer.Lost)
                 {
                     End();
                     _dependencies.Metrics.Renewed("lost", Left);
@@ -92,12 +97,16 @@ internal sealed class NodeLease
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {
                 Failed(failure);
-                wait = _dependencies.Options.RetryAfter;
+                wait = options.RetryAfter;
                 continue;
+            }
+            finally
+            {
+                isSlow = _dependencies.Time.GetElapsedTime(sent) > options.RenewEvery;
             }
 
             Extend(sent, regained);
-            wait = _dependencies.Options.RenewEvery - _dependencies.Time.GetElapsedTime(sent);
+            wait = options.RenewEvery - _dependencies.Time.GetElapsedTime(sent);
         }
     }
 

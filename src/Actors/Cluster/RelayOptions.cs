@@ -27,12 +27,12 @@ internal sealed record RelayOptions
     public TimeSpan RepeatAfterMove { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a request waits for a planned move. It allows for Akka's hand-off timeout of 10 s and a move of the
-    /// coordinator, and is below the minute after which mail clients give up.
+    /// How long a request waits for a move, a takeover or a slow database. It allows for the default lease and several
+    /// slow commits, and is below the minute after which mail clients give up.
     /// </summary>
-    public TimeSpan HandOffTimeout { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan HandOffTimeout { get; init; } = TimeSpan.FromSeconds(55);
 
-    /// <summary>The step by which a deadline is extended. A failure ends the wait after the current step.</summary>
+    /// <summary>The shortest step by which a deadline is extended. A wait can end after each step.</summary>
     public TimeSpan Extension { get; init; } = TimeSpan.FromSeconds(3);
 
     public TimeSpan PauseAfter(int tries, TimeSpan timeLeft) => TimeSpan.FromTicks(

@@ -32,7 +32,9 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
 
     public bool IsRenewalLate => Lease is { IsRenewalLate: true };
 
-    public bool IsLeased => Lease is { IsGood: true };
+    public bool IsLeased => Lease is { IsKept: true };
+
+    public LeaseLengths Leases { get; private set; } = LeaseLengths.None;
 
     public ShardHome Find(ShardId shard)
     {
@@ -83,6 +85,7 @@ internal sealed class ShardOwners(ClusterMetrics metrics) : IShardHomes
         var contradicted = ImmutableArray<ShardTenure>.Empty;
         Change(() =>
         {
+            Leases = Leases.After(table.Nodes);
             _nodes.Clear();
             foreach (var node in table.Nodes)
             {

@@ -27,7 +27,7 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
         {
             _wake.Reader.TryRead(out _);
             var began = dependencies.Time.GetTimestamp();
-            var pause = await ReadAsync();
+            var pause = await ReadAsync(cancellationToken);
             var rest = TimeSpan.FromTicks(Math.Clamp(
                 3 * dependencies.Time.GetElapsedTime(began).Ticks, dependencies.Options.ReadPause.Ticks,
                 dependencies.Options.ReadPauseMax.Ticks));
@@ -47,13 +47,14 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
     }
 
     /// <returns>Time until the next read, unless a notification asks for one sooner.</returns>
-    private async Task<TimeSpan> ReadAsync()
+    private async Task<TimeSpan> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
             using var timeout = dependencies.Timeout();
+            using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             var began = dependencies.Time.GetTimestamp();
-            var table = await dependencies.Store.ReadAsync(timeout.Token);
+            var table = await dependencies.Store.ReadAsync(both.Token);
             _hasFailed = false;
             wasRead(table, began);
             var next = dependencies.Options.PollEvery;
@@ -67,6 +68,10 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
             }
 
             return next;
+        }
+        catch (Exception) when (cancellationToken.IsCancellationRequested)
+        {
+            return TimeSpan.Zero;
         }
         catch (Exception failure)
         {

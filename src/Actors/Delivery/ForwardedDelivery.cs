@@ -65,21 +65,21 @@ internal sealed class ForwardedDelivery
     }
 
     /// <summary>
-    /// Sends the message and waits for the reply for up to twice the given timeout. Without a reply,
-    /// <see cref="ForwardEnd.IsUnknown"/> is set.
+    /// Sends the message and waits for the reply: for twice the timeout of a direct delivery, and for a slow commit.
+    /// Without a reply, <see cref="ForwardEnd.IsUnknown"/> is set.
     /// </summary>
     public ValueTask<ForwardEnd> AskAsync(
         NodePeer owner, StoreOperation.InsertBody body, MailboxCommand.Deliver command,
-        ImmutableArray<MailboxId> mailboxes, TimeSpan timeout, ActivityContext parent)
+        ImmutableArray<MailboxId> mailboxes, TimeSpan acknowledgementDelay, ActivityContext parent)
     {
         return MailSpans.Begin("forward", parent, ActivityKind.Client) is { } span
             ? TraceAsync(span)
-            : AskAsync(body, command, mailboxes, timeout, null);
+            : AskAsync(body, command, mailboxes, acknowledgementDelay, null);
 
         async ValueTask<ForwardEnd> TraceAsync(Activity span)
         {
             span.SetTag("mailcluster.node", owner.Id.Value);
-            var end = await AskAsync(body, command, mailboxes, timeout, span);
+            var end = await AskAsync(body, command, mailboxes, acknowledgementDelay, span);
             span.End(end.IsDelivered ? null : end.IsUnknown ? "no answer" : "returned");
             return end;
         }
@@ -87,7 +87,7 @@ internal sealed class ForwardedDelivery
 
     private async ValueTask<ForwardEnd> AskAsync(
         StoreOperation.InsertBody body, MailboxCommand.Deliver command,
-        ImmutableArray<MailboxId> mailboxes, TimeSpan timeout, Activity? span)
+        ImmutableArray<MailboxId> mailboxes, TimeSpan acknowledgementDelay, Activity? span)
     {
         var ask = new DeliverMessage
         {
@@ -108,7 +108,10 @@ internal sealed class ForwardedDelivery
 
         try
         {
-            var end = await _relay.AskOnceAsync<MessageDelivered>(EntityAddress.Of(mailboxes[0]), ask, timeout * 2);
+            var end = await _relay.AskOnceAsync<MessageDelivered>(
+                EntityAddress.Of(mailboxes[0]), ask, _options.PatienceWithin(acknowledgementDelay) * 2,
+                isRepeatedAfterMove: true,
+                grace: _relay.HandOffs.IsMember ? _options.CommitPatienceWithin(acknowledgementDelay) : default);
 
             _metrics.Forwarded(end.Delivered ? ForwardVerdict.Delivered : ForwardVerdict.Returned);
             return new(end.Delivered, [.. end.Mailboxes.Select(static mailbox => new MailboxId(mailbox))], false);

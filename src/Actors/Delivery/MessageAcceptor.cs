@@ -122,7 +122,7 @@ public sealed partial class MessageAcceptor
         }
         else if (direct is not null && _forwarded?.OwnerOf(body, command, mailboxes) is { } owner)
         {
-            var end = await _forwarded.AskAsync(owner, body, command, mailboxes, timeout, message.Span);
+            var end = await _forwarded.AskAsync(owner, body, command, mailboxes, acknowledgementDelay, message.Span);
             isSpooled = !end.IsDelivered && !end.Mailboxes.IsEmpty;
             verdict = end.IsDelivered ? AcceptVerdict.Committed
                 : isSpooled ? await SpoolAsync(end.Mailboxes)

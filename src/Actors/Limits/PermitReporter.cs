@@ -222,8 +222,8 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
 
     private void Settle(ImmutableArray<ShardReports> shards, bool isStale, uint holders = SourceState.AllHolders)
     {
-        // A node that is only slow will still report, and one that is leaving will be marked as down.
-        var timeout = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Timeout : TimeSpan.Zero;
+        // A node that is only slow will still report, and one that is leaving or dead will be marked as down.
+        var timeout = _relay.HandOffs.IsMember ? _relay.HandOffs.Timeout : TimeSpan.Zero;
         foreach (var shard in shards)
         {
             var age = _relay.Time.GetElapsedTime(shard.Since);

@@ -38,16 +38,15 @@ public sealed record SourceLimitOptions
     public LogonLimitOptions Logons { get; init; } = new();
 
     /// <summary>
-    /// Replaces <see cref="AskDeadline"/> in a cluster, where a shard may be moving or its owner may be dead, which
-    /// takes a lease period to detect. Default 3 s: shorter than client timeouts, longer than most failovers.
-    /// A planned move extends it.
+    /// Replaces <see cref="AskDeadline"/> in a cluster, where a shard may be moving or its owner may be dead. Default
+    /// 3 s. A member of the cluster extends it until the shard has a new owner.
     /// </summary>
     public TimeSpan ClusterAskDeadline { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// How long a new shard owner waits for the other nodes' reports of open connections before it replies. Default 500
     /// ms. A node that has not reported by then may hold uncounted connection permits (decision 17).
-    /// The owner waits longer while no node seems to have failed.
+    /// The owner waits longer while it is a member with a lease.
     /// </summary>
     public TimeSpan GatherTime { get; init; } = TimeSpan.FromMilliseconds(500);
 

@@ -75,11 +75,11 @@ public sealed partial class SourceLimits
     /// <param name="connection">The connection's id, unique within this process.</param>
     /// <param name="limit">Maximum connections of the client on this listener, including this one; at least 1.</param>
     public ValueTask<Admission> AdmitAsync(string binding, SourceKey source, long connection, int limit) =>
-        AdmitAsync(binding, LimitKey.Of(source), connection, limit);
+        AdmitAsync(binding, LimitKey.Of(source), connection, limit, hasFallback: false);
 
     /// <inheritdoc cref="AdmitAsync(string, SourceKey, long, int)"/>
     public ValueTask<Admission> AdmitAsync(string binding, AccountId user, long connection, int limit) =>
-        AdmitAsync(binding, LimitKey.Of(user), connection, limit);
+        AdmitAsync(binding, LimitKey.Of(user), connection, limit, hasFallback: false);
 
     /// <summary>
     /// Releases a connection's permit, without waiting. Safe to call twice, or for a connection that holds none.
@@ -122,13 +122,16 @@ public sealed partial class SourceLimits
     /// <param name="binding">The listener. Each listener has its own windows.</param>
     /// <param name="key">The sender that the message counts against.</param>
     /// <param name="perMinute">At least 1.</param>
-    public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute)
+    public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute) =>
+        TakeMessageAsync(binding, key, perMinute, hasFallback: false);
+
+    /// <param name="hasFallback">See <see cref="ILimitRequest.HasFallback"/>.</param>
+    internal ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute, bool hasFallback)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(perMinute, 1);
-        // Except in a hand-off, the request is not repeated after a lost reply, because the message would count twice.
+        var take = new SourceProtocol.Take(binding, perMinute) { HasFallback = hasFallback };
         var answer = _shards.AskAsync<RateVerdict>(
-            EntityAddress.Of(LimitKey.Of(binding, key)), new SourceProtocol.Take(binding, perMinute), _deadline,
-            isRepeatable: false);
+            EntityAddress.Of(LimitKey.Of(binding, key)), take, _deadline, isRepeatable: false);
         return answer.IsCompletedSuccessfully ? new(Counted(answer.Result)) : VerdictAsync(answer);
     }
 
@@ -138,7 +141,9 @@ public sealed partial class SourceLimits
     public void OweTarpit(SourceKey source) =>
         _shards.Tell(EntityAddress.Of(LimitKey.Of(source)), new SourceProtocol.OweTarpit());
 
-    private ValueTask<Admission> AdmitAsync(string binding, LimitKey subject, long connection, int limit)
+    /// <param name="hasFallback">See <see cref="ILimitRequest.HasFallback"/>.</param>
+    internal ValueTask<Admission> AdmitAsync(
+        string binding, LimitKey subject, long connection, int limit, bool hasFallback)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         if (_refusals.Answers(binding, subject, limit))
@@ -147,7 +152,10 @@ public sealed partial class SourceLimits
             return new(Admission.TooMany);
         }
 
-        var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(subject, binding, connection));
+        var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(subject, binding, connection))
+        {
+            HasFallback = hasFallback,
+        };
         var asked = new Asked(subject, admit, _refusals.Freed(subject), _time.GetTimestamp());
         var answer = _shards.AskAsync<Admission>(EntityAddress.Of(subject), admit, _deadline, isRepeatable: true);
         return answer.IsCompletedSuccessfully ? new(Answered(asked, answer.Result)) : AnswerAsync(asked, answer);

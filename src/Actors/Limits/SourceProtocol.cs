@@ -12,8 +12,10 @@ internal static class SourceProtocol
     /// Requests a connection permit; repeating it has no effect. The reply is an <see cref="Admission"/>.
     /// </summary>
     /// <param name="Version">See <see cref="HeldPermits"/>.</param>
-    public sealed record Admit(string Binding, long Connection, int Limit, long Version) : IRefusable
+    public sealed record Admit(string Binding, long Connection, int Limit, long Version) : IRefusable, ILimitRequest
     {
+        public bool HasFallback { get; init; }
+
         /// <summary>
         /// Replies with a value instead of a failure, so that clients cannot cause costly exceptions.
         /// </summary>
@@ -25,8 +27,10 @@ internal static class SourceProtocol
     public sealed record GiveBack(long Connection, long Version);
 
     /// <summary>Counts a message against a rate limit. The reply is a <see cref="RateVerdict"/>.</summary>
-    public sealed record Take(string Binding, int PerMinute) : IRefusable, IResetByMove
+    public sealed record Take(string Binding, int PerMinute) : IRefusable, IResetByMove, ILimitRequest
     {
+        public bool HasFallback { get; init; }
+
         /// <inheritdoc cref="Admit.Refuse"/>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(RateVerdict.Unreachable);
     }

@@ -61,8 +61,8 @@ internal sealed class RemoteMaildrops
             _ = OpenAllAsync(mailbox, begun);
         }
 
-        // The relay extends the shared request's deadline during a hand-off, so this one must not end first.
-        var extension = _relay.HandOffs.IsHealthy ? _relay.HandOffs.Timeout : TimeSpan.Zero;
+        // The relay extends the shared request's deadline, so this one must not end first.
+        var extension = _relay.HandOffs.IsMember ? _relay.HandOffs.Timeout : TimeSpan.Zero;
         return (await end.UntilAsync(deadline + extension)).Maildrop;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Actors.Cluster;
 using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Frontend.Options;
@@ -161,10 +162,11 @@ public sealed record ClusterOptions(
     internal static ClusterOptions Read(OptionReader reader) => new(
         reader.Endpoints("Endpoint", "0.0.0.0:7000",
             "The address and port on which this node listens for other nodes."),
-        reader.Duration("LeaseDuration", TimeSpan.FromSeconds(2.5), TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(5),
-            "How long an unresponsive node keeps its shards before other nodes take them over. The default is the "
-            + "shortest lease that survives ordinary process pauses. The node waits up to four fifths of this time "
-            + "for a reply from the database: a whole number of seconds from 2 to 15."),
+        reader.Duration(
+            "LeaseDuration", new MembershipOptions().LeaseDuration, TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(5),
+            "How long an unresponsive node keeps its shards before other nodes take them over. Its users wait "
+            + "meanwhile. A node keeps its lease while the database answers within a third of this time. It waits up "
+            + "to four fifths of this time for a reply from the database: a whole number of seconds from 2 to 15."),
         reader.Flag("MutualTls", false,
             "Encrypts the links between nodes with TLS and requires a certificate on both sides. All nodes must be "
             + "stopped to change this (see cluster.md)."),

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Limits;
 using MailCluster.Actors.Shards;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -272,16 +273,34 @@ public sealed class EntityRelayTests
     }
 
     [Theory]
-    [InlineData(2, 28)]
-    [InlineData(-1, 10)]
-    public void A_deadline_is_extended_for_a_move_only_while_no_lease_has_expired(int leaseLeft, int seconds)
+    [InlineData(2)]
+    [InlineData(-1)]
+    public void A_member_waits_55_seconds_for_a_move_or_a_takeover(int leaseLeft)
     {
         var (id, incarnation) = _two.Homes.Self;
         _one.Homes.Nodes = [new(id, "two", incarnation, "", NodeState.Up, TimeSpan.FromSeconds(leaseLeft), "", 4)];
         _one.Homes.Moving(Alice, 1);
 
         Assert.Equal(AskFailure.DeadlinePassed, WhyNot());
-        Assert.Equal(TimeSpan.FromSeconds(1 + seconds), _scheduler.Time.Now);
+        Assert.Equal(TimeSpan.FromSeconds(1 + 55), _scheduler.Time.Now);
+    }
+
+    [Theory]
+    [InlineData(false, 55)]
+    [InlineData(true, 10)]
+    public void A_limit_check_waits_for_a_takeover_unless_it_has_a_fallback(bool hasFallback, int seconds)
+    {
+        var (id, incarnation) = _two.Homes.Self;
+        _one.Homes.Nodes = [new(id, "two", incarnation, "", NodeState.Up, Deadline, "", 4)];
+        AtTwo(1);
+        _network.Crash(_two.Homes.Self);
+        _scheduler.Advance(TimeSpan.FromSeconds(5));
+        var take = new SourceProtocol.Take("gateway", 1) { HasFallback = hasFallback };
+
+        _scheduler.Run(() => Assert.ThrowsAsync<AskFailedException>(
+            () => _one.Relay.AskAsync<RateVerdict>(EntityAddress.Of(Alice), take, Deadline, false).AsTask()));
+
+        Assert.Equal(TimeSpan.FromSeconds(6 + seconds), _scheduler.Time.Now);
     }
 
     [Fact]

@@ -47,7 +47,7 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
 
     public List<NodePeer> Fences { get; } = [];
 
-    public ImmutableArray<NodePeer> Silent => [];
+    public ImmutableArray<NodePeer> Silent { get; set; } = [];
 
     private ShardOwners Owners => Members.Owners;
 

@@ -40,7 +40,8 @@ internal sealed class MembershipRun : IDisposable
 
     public SimulatedSharding Sharding { get; }
 
-    public MembershipOptions Options { get; } = new();
+    /// <summary>The options of the nodes that start from now on.</summary>
+    public MembershipOptions Options { get; set; } = new() { LeaseDuration = TimeSpan.FromSeconds(2.5) };
 
     public List<MemberNode> Nodes { get; } = [];
 

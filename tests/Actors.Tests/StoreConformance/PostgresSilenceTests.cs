@@ -25,7 +25,7 @@ public sealed class PostgresSilenceTests
         using var engine = new PostgresEngine();
         using var silent = new SilentPort(connects);
         var connection = Behind(silent, await engine.ConnectionAsync());
-        var options = new MembershipOptions();
+        var options = new MembershipOptions { LeaseDuration = TimeSpan.FromSeconds(2.5) };
         var database = await PostgresDatabase.OpenAsync(
             connection, TimeProvider.System, NullLoggerFactory.Instance, Token);
         await using var store = new PostgresClusterStore(

@@ -119,7 +119,8 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
         var address = new ClusterAddress(new(IPAddress.Loopback, Port), _address, Options.Tls is not null);
         var node = new NodeSetup(
             TimeProvider.System, _loggers, new ActorsMetrics(_services.GetRequiredService<IMeterFactory>()));
-        var settings = _settings.WithFallback(ClusterSettings.Of(Peer, TimeSpan.FromSeconds(2.5), address));
+        var settings = _settings.WithFallback(
+            ClusterSettings.Of(Peer, new() { LeaseDuration = TimeSpan.FromSeconds(2.5) }, address));
         _system = await Task.Run(
             () => NodeActors.Create(ClusterAddress.System, node, settings, Links.Setups(_relay, Identity.Cluster)));
         _ = new ShutdownGuard(_system);

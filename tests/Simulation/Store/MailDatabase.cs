@@ -13,8 +13,6 @@ namespace MailCluster.Simulation.Store;
 /// </summary>
 internal sealed class MailDatabase : INodeLocks
 {
-    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(1);
-
     private readonly SeededScheduler _scheduler;
     private readonly SimulatedClusterDatabase _tables;
     private readonly Chance _chance;
@@ -47,6 +45,12 @@ internal sealed class MailDatabase : INodeLocks
 
     /// <summary>The maximum factor by which a commit is slowed down. At least 1.</summary>
     public int Slowness { get; set; } = 1;
+
+    /// <summary>The time added to every query.</summary>
+    public TimeSpan ReadTime { get; set; }
+
+    /// <summary>How long a node waits for a reply.</summary>
+    public TimeSpan CommandTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     public bool IsUnavailable { get; private set; }
 
@@ -94,7 +98,7 @@ internal sealed class MailDatabase : INodeLocks
     public async Task<bool> TryLockAsync(NodeId node, object session)
     {
         var got = LockOf(node).AcquireAsync(session, isExclusive: true);
-        await Task.WhenAny(got, DelayAsync(LockTimeout));
+        await Task.WhenAny(got, DelayAsync(_tables.Timeout));
         if (got.IsCompleted)
         {
             return true;
@@ -184,7 +188,7 @@ internal sealed class MailDatabase : INodeLocks
         }
 
         transaction.IsCommitting = true;
-        await DelayAsync(_chance.Milliseconds(1, 2 * Slowness));
+        await DelayAsync(_chance.Milliseconds(1, 2 * Slowness) + _tables.CommitTime());
         if (transaction.IsOver)
         {
             return null;

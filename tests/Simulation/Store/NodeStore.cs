@@ -9,8 +9,6 @@ namespace MailCluster.Simulation.Store;
 /// <summary>The store of one incarnation: its database connections and its in-memory commit queues.</summary>
 internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutboundStore
 {
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
-
     private readonly MailDatabase _database;
     private readonly SimulatedProcess _process;
     private readonly Chance _chance;
@@ -149,13 +147,13 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         if (!IsReachable)
         {
             // The connection is either refused immediately or times out.
-            await _database.DelayAsync(_chance.OneIn(2) ? Way() : CommandTimeout);
+            await _database.DelayAsync(_chance.OneIn(2) ? Way() : _database.CommandTimeout);
             return new(TransactionEnd.NotBegun);
         }
 
         var executed = _database.ExecuteAsync(transaction);
         var broken = _disconnected.Task;
-        await Task.WhenAny(executed, broken, _database.DelayAsync(CommandTimeout));
+        await Task.WhenAny(executed, broken, _database.DelayAsync(_database.CommandTimeout));
         await _database.DelayAsync(Way());
         return executed.IsCompleted && !broken.IsCompleted && IsReachable
             ? await executed ?? TransactionAnswer.Unknown
@@ -184,14 +182,14 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         {
             // Read now, so the result misses anything committed while the reply is in flight.
             var rows = read();
-            await _database.DelayAsync(Way());
+            await _database.DelayAsync(Way() + _database.ReadTime);
             if (IsReachable && !broken.IsCompleted)
             {
                 return rows;
             }
         }
 
-        await _database.DelayAsync(_chance.OneIn(2) ? Way() : CommandTimeout);
+        await _database.DelayAsync(_chance.OneIn(2) ? Way() : _database.CommandTimeout);
         throw new StoreUnavailableException("The simulated database does not answer.");
     }
 }

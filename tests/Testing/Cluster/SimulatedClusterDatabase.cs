@@ -43,6 +43,11 @@ public sealed class SimulatedClusterDatabase
     /// <summary>The fraction of calls (0 to 1) whose reply is lost after the database has executed them.</summary>
     public double LostAnswers { get; set; }
 
+    /// <summary>
+    /// Returns the time of the next commit. A change becomes visible at its end, and holds its node lock until then.
+    /// </summary>
+    public Func<TimeSpan> CommitTime { get; set; } = static () => TimeSpan.Zero;
+
     /// <summary>How long a caller waits for a reply before the store is reported as unavailable.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(1);
 

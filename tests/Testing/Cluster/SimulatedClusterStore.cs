@@ -51,11 +51,15 @@ public sealed class SimulatedClusterStore : IClusterStore
     public Task<JoinAnswer> JoinAsync(NodeRegistration node, TimeSpan lease, CancellationToken cancellationToken) =>
         CallAsync(() => _database.Join(node, lease), cancellationToken);
 
-    public Task<RenewAnswer> RenewAsync(NodePeer self, TimeSpan lease, CancellationToken cancellationToken) =>
-        CallAsync(() => _database.Renew(self, lease), cancellationToken);
+    public Task<RenewAnswer> RenewAsync(NodePeer self, TimeSpan lease, CancellationToken cancellationToken)
+    {
+        // The statement reads the clock before its commit.
+        var commit = _database.CommitTime();
+        return CallAsync(() => _database.Renew(self, lease - commit), cancellationToken, commitTime: commit);
+    }
 
     public Task<ClusterTable> ReadAsync(CancellationToken cancellationToken) =>
-        CallAsync(_database.Read, cancellationToken);
+        CallAsync(_database.Read, cancellationToken, commitTime: TimeSpan.Zero);
 
     public Task<bool> SetStateAsync(NodePeer self, NodeState state, CancellationToken cancellationToken) =>
         CallAsync(() => _database.SetState(self, state), cancellationToken);
@@ -99,7 +103,8 @@ public sealed class SimulatedClusterStore : IClusterStore
         CancellationToken cancellationToken,
         NodeId? locked = null,
         Action? first = null,
-        TimeSpan late = default)
+        TimeSpan late = default,
+        TimeSpan? commitTime = null)
     {
         Calls++;
         var call = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -115,31 +120,32 @@ public sealed class SimulatedClusterStore : IClusterStore
             }
 
             first?.Invoke();
-            if (locked is { } node && _database.Locks is { } locks)
-            {
-                _ = ChangeLockedAsync(locks, node);
-            }
-            else
-            {
-                Change();
-            }
+            _ = CommitAsync();
         });
         Fail(call, _database.Timeout);
         var registration = cancellationToken.Register(() => call.TrySetCanceled(cancellationToken));
         return WithoutAsync(call.Task, registration);
 
-        async Task ChangeLockedAsync(INodeLocks locks, NodeId node)
+        async Task CommitAsync()
         {
-            var session = new object();
-            if (!await locks.TryLockAsync(node, session) || _database.IsUnavailable)
+            var (session, node) = (new object(), locked.GetValueOrDefault());
+            var locks = locked is null ? null : _database.Locks;
+            var isLocked = locks is null || await locks.TryLockAsync(node, session);
+            if (isLocked && (commitTime ?? _database.CommitTime()) is { Ticks: > 0 } commit)
             {
-                locks.Unlock(node, session);
-                Fail(call, back);
-                return;
+                await Task.Delay(commit, scheduler.Time, CancellationToken.None);
             }
 
-            Change();
-            locks.Unlock(node, session);
+            if (isLocked && !_database.IsUnavailable)
+            {
+                Change();
+            }
+            else
+            {
+                Fail(call, back);
+            }
+
+            locks?.Unlock(node, session);
         }
 
         void Change()

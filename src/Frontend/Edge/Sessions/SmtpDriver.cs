@@ -225,8 +225,9 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             MessageRateSource.User when user is not null => RateKey.Of(user.Account),
             _ => RateKey.Of(turns.Connection.Source),
         };
-        var verdict = await services.Limits
-            .TakeMessageAsync(binding.Edge.Scope, key, binding.Edge.Sources.MessagesPerMinute).ConfigureAwait(false);
+        var verdict = await services.Limits.TakeMessageAsync(
+            binding.Edge.Scope, key, binding.Edge.Sources.MessagesPerMinute,
+            services.Status.AdmitsUnchecked(binding.Edge.Sources)).ConfigureAwait(false);
         return verdict switch
         {
             RateVerdict.Taken => SmtpAnswer.MessageTaken.Within,

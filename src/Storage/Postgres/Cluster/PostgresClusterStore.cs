@@ -28,12 +28,12 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private Known _known = Known.Nothing;
 
     /// <param name="lease">
-    /// The lease time. The server timeout is a fifth of it for renewals, and two fifths for other statements.
+    /// The lease time. Each statement may take four fifths of it.
     /// </param>
     public PostgresClusterStore(PostgresDatabase database, TimeSpan lease, TimeProvider time, ILoggerFactory log)
     {
-        _leases = Source(database, "lease", 1, lease / 5);
-        _changes = Source(database, "table", TableConnections, lease * 0.4);
+        _leases = Source(database, "lease", 1, lease * 0.8);
+        _changes = Source(database, "table", TableConnections, lease * 0.8);
         _listening = Source(database, "listen", 1, TimeSpan.Zero);
         _feed = new ClusterFeed(_listening, lease, time, log.CreateLogger("MailCluster.Cluster"), RaiseChanged);
     }
@@ -209,6 +209,9 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     {
         // The server times out too, so that the work of a lost connection does not keep running.
         var milliseconds = ((long)timeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+
+        // A node that stops inside a transaction must lose its locks well before its lease ends.
+        var idle = ((long)timeout.TotalMilliseconds / 2).ToString(CultureInfo.InvariantCulture);
         return database.CreateSource(
             $"{ApplicationName}/{use}",
             settings =>
@@ -216,13 +219,16 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
                 settings.MaxPoolSize = connections;
                 settings.MinPoolSize = 0;
                 settings.ConnectionIdleLifetime = 60;
+
+                // Replacing a working connection takes several round trips, which a slow database makes too long.
+                settings.ConnectionLifetime = 0;
                 settings.MaxAutoPrepare = 8;
-                settings.Timeout = Math.Max(1, (int)Math.Ceiling(timeout.TotalSeconds * 2));
+                settings.Timeout = Math.Max(1, (int)Math.Ceiling(timeout.TotalSeconds));
                 settings.CommandTimeout = timeout == TimeSpan.Zero ? 0 : settings.Timeout;
             },
             ("statement_timeout", milliseconds),
             ("lock_timeout", milliseconds),
-            ("idle_in_transaction_session_timeout", milliseconds));
+            ("idle_in_transaction_session_timeout", idle));
     }
 
     /// <summary>
