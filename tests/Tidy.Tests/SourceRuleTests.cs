@@ -92,7 +92,7 @@ public sealed partial class SourceRuleTests
         IEnumerable<string> projects = Repository.Files
             .Where(file => file.StartsWith("tests/", StringComparison.Ordinal)
                 && file.EndsWith(".csproj", StringComparison.Ordinal))
-            .Where(file => Repository.Read(file).Contains("Include=\"xunit", StringComparison.Ordinal))
+            .Where(file => Repository.Read(file).Contains("Include=\"xunit.runner", StringComparison.Ordinal))
             .Select(file => Path.GetDirectoryName(file)!.Replace('\\', '/'));
         Offences.None(projects.Where(folder => !Repository.CodeUnder(folder + "/").Any(file =>
             Tests().IsMatch(Repository.Read(file)))));

@@ -1,0 +1,79 @@
+using System.Reflection;
+using Xunit.Sdk;
+using Xunit.v3;
+
+namespace MailCluster.Harness;
+
+/// <summary>
+/// Extends xunit with a <see cref="TimeLimit"/> for every test and class fixture, a <see cref="MachineLock"/> for the
+/// collections that disable parallelization, and progress lines.
+/// </summary>
+public sealed class LimitedFramework : XunitTestFramework
+{
+    protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly) =>
+        new Executor(new XunitTestAssembly(assembly, version: assembly.GetName().Version));
+
+    private sealed class Executor(IXunitTestAssembly assembly) : XunitTestFrameworkExecutor(assembly)
+    {
+        public override async ValueTask RunTestCases(
+            IReadOnlyCollection<IXunitTestCase> testCases, IMessageSink executionMessageSink,
+            ITestFrameworkExecutionOptions executionOptions, CancellationToken cancellationToken)
+        {
+            // ./test.sh runs the two parts of tests/Integration in a process each.
+            var part = Environment.GetEnvironmentVariable("MAILCLUSTER_PART");
+            IXunitTestCase[] selected = [.. testCases.Where(
+                test => part is null || test.TestCollection.DisableParallelization == (part == "alone"))];
+            var threads = executionOptions.MaxParallelThreads() ?? TestAssembly.CollectionBehavior?.MaxParallelThreads;
+            using var slots = new SemaphoreSlim(threads > 0 ? threads.Value : Environment.ProcessorCount);
+            using var progress = new ProgressLines(selected.Length);
+            await new AssemblyRunner(slots, progress).Run(
+                TestAssembly, selected, executionMessageSink, executionOptions, cancellationToken);
+        }
+    }
+
+    private sealed class AssemblyRunner(SemaphoreSlim slots, ProgressLines progress) : XunitTestAssemblyRunner
+    {
+        protected override async ValueTask<RunSummary> RunTestCollection(
+            XunitTestAssemblyRunnerContext ctxt, IXunitTestCollection testCollection,
+            IReadOnlyCollection<IXunitTestCase> testCases)
+        {
+            await slots.WaitAsync(ctxt.CancellationTokenSource.Token);
+            try
+            {
+                return await new CollectionRunner(progress).Run(
+                    testCollection, testCases, ctxt.ExplicitOption, ctxt.MessageBus,
+                    ctxt.AssemblyTestCaseOrderer ?? DefaultTestCaseOrderer.Instance, ctxt.Aggregator.Clone(),
+                    ctxt.CancellationTokenSource, ctxt.AssemblyFixtureMappings);
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
+    }
+
+    private sealed class CollectionRunner(ProgressLines progress) : XunitTestCollectionRunner
+    {
+        protected override ValueTask<bool> OnTestCollectionStarting(XunitTestCollectionRunnerContext ctxt) =>
+            TimeLimit.RunAsync(
+                "The start of a collection fixture", () => base.OnTestCollectionStarting(ctxt), ctxt.Aggregator, true);
+
+        protected override ValueTask<bool> OnTestCollectionFinished(
+            XunitTestCollectionRunnerContext ctxt, RunSummary summary) => TimeLimit.RunAsync(
+                "The disposal of a collection fixture", () => base.OnTestCollectionFinished(ctxt, summary),
+                ctxt.Aggregator, true);
+
+        protected override async ValueTask<RunSummary> RunTestClass(
+            XunitTestCollectionRunnerContext ctxt, IXunitTestClass? testClass,
+            IReadOnlyCollection<IXunitTestCase> testCases)
+        {
+            using var alone = ctxt.TestCollection.DisableParallelization
+                ? await MachineLock.TakeAsync("alone", ctxt.CancellationTokenSource.Token)
+                : null;
+            FailureLog.BeginClass();
+            return await new LimitedClassRunner(progress).Run(
+                testClass!, testCases, ctxt.ExplicitOption, ctxt.MessageBus, ctxt.TestCaseOrderer,
+                ctxt.Aggregator.Clone(), ctxt.CancellationTokenSource, ctxt.CollectionFixtureMappings);
+        }
+    }
+}

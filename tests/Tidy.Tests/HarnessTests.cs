@@ -1,0 +1,95 @@
+using System.Diagnostics;
+using System.Xml.Linq;
+using Xunit;
+
+namespace MailCluster.Tidy.Tests;
+
+/// <summary>Tests tests/Harness. The planted tests are explicit, so they run only in the process started here.</summary>
+public sealed class HarnessTests
+{
+    [Fact]
+    public async Task A_test_that_hangs_fails_under_its_name_and_the_other_results_are_kept()
+    {
+        string file = Path.GetTempFileName();
+        ProcessStartInfo start = new(
+            Path.ChangeExtension(typeof(HarnessTests).Assembly.Location, null),
+            ["-explicit", "only", "-class", "*+Planted*", "-maxThreads", "8", "-xml", file])
+        {
+            Environment = { ["MAILCLUSTER_TEST_LIMIT"] = "5", ["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "10" },
+            RedirectStandardOutput = true,
+        };
+        using Process run = Process.Start(start)!;
+        string output = await run.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
+        await run.WaitForExitAsync(TestContext.Current.CancellationToken);
+        Dictionary<string, XElement> tests =
+            XDocument.Load(file).Descendants("test").ToDictionary(test => test.Attribute("method")!.Value);
+        File.Delete(file);
+
+        Assert.True(run.ExitCode == 1, output);
+        Assert.Equal("Pass", tests[nameof(PlantedBlock.This_test_passes)].Attribute("result")!.Value);
+        Assert.Matches(
+            "(?s)(?=.*The test did not end within 5 seconds).*the last log line",
+            tests[nameof(PlantedBlock.This_test_blocks)].Value);
+        Assert.Matches("The test did not end", tests[nameof(PlantedDisposal.Its_disposal_never_ends)].Value);
+        Assert.Matches("class fixture did not end", tests[nameof(PlantedFixture.Its_fixture_never_starts)].Value);
+    }
+
+    /// <summary>Each call opens the file anew, so it competes as another process would.</summary>
+    [Fact]
+    public async Task The_machine_lock_has_one_holder_and_goes_to_the_one_that_waits()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using IDisposable otherRuns = await MachineLock.TakeAsync("harness-test", token);
+        IDisposable first = await MachineLock.TakeAsync("harness", token);
+        Task<IDisposable> second = MachineLock.TakeAsync("harness", token);
+        Assert.False(second.IsCompleted);
+
+        first.Dispose();
+        Task<IDisposable> third = MachineLock.TakeAsync("harness", token);
+        using (await second)
+        {
+            Assert.False(third.IsCompleted);
+        }
+
+        (await third).Dispose();
+    }
+
+    public sealed class PlantedBlock
+    {
+        [Fact(Explicit = true)]
+        public void This_test_blocks()
+        {
+            using FailureLog log = new();
+            log.Write(new byte[100_000].Select(_ => (byte)'\n').ToArray());
+            log.Write("the last log line\n"u8);
+            using ManualResetEvent never = new(false);
+            Assert.True(never.WaitOne());
+        }
+
+        [Fact(Explicit = true)]
+        public void This_test_passes() => Assert.NotNull(TestContext.Current.Test);
+    }
+
+    public sealed class PlantedDisposal : IAsyncDisposable
+    {
+        [Fact(Explicit = true)]
+        public void Its_disposal_never_ends() => Assert.NotNull(TestContext.Current.Test);
+
+        public ValueTask DisposeAsync() => new(new TaskCompletionSource().Task);
+    }
+
+    public sealed class PlantedFixture(StuckFixture fixture) : IClassFixture<StuckFixture>
+    {
+        [Fact(Explicit = true)]
+        public void Its_fixture_never_starts() => Assert.NotNull(fixture);
+    }
+
+    /// <summary>xunit also creates the fixtures of explicit tests that it does not run.</summary>
+    public sealed class StuckFixture : IAsyncLifetime
+    {
+        public ValueTask InitializeAsync() =>
+            Environment.GetCommandLineArgs().Contains("-explicit") ? new(new TaskCompletionSource().Task) : default;
+
+        public ValueTask DisposeAsync() => default;
+    }
+}
