@@ -5,6 +5,7 @@ internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock _lock = new();
     private readonly List<Timer> _timers = [];
+    private TaskCompletionSource? _timerSet;
     private TimeSpan _now;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -27,6 +28,29 @@ internal sealed class ManualTime : TimeProvider
         var timer = new Timer(this, () => callback(state));
         timer.Change(dueTime, period);
         return timer;
+    }
+
+    /// <summary>
+    /// Waits until another thread has set a timer that is due within this time. A thread that has computed its timeout
+    /// but not yet set the timer would miss an <see cref="Advance"/>, and wait forever.
+    /// </summary>
+    public async Task WaitForTimerAsync(TimeSpan within)
+    {
+        while (true)
+        {
+            Task set;
+            lock (_lock)
+            {
+                if (_timers.Any(timer => timer.Due <= _now + within))
+                {
+                    return;
+                }
+
+                set = (_timerSet ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await set;
+        }
     }
 
     public void Advance(TimeSpan time)
@@ -71,6 +95,8 @@ internal sealed class ManualTime : TimeProvider
                 {
                     Due = time._now + dueTime;
                     time._timers.Add(this);
+                    time._timerSet?.SetResult();
+                    time._timerSet = null;
                 }
             }
 

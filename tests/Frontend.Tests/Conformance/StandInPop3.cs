@@ -99,14 +99,15 @@ internal sealed class StandInPop3(IReadOnlyDictionary<string, string> lies, Conc
         /// <summary>Ends an idle session with an error line, unless a lie suppresses that line.</summary>
         private async Task EndAsync(TimeSpan silence)
         {
-            server.Time!.Advance(silence);
+            await server.Time!.WaitForTimerAsync(2 * silence);
+            server.Time.Advance(silence);
             if (server.Answer("(idle)", "-ERR idle") is { Length: > 0 } text)
             {
                 await client.SayAsync(text);
             }
             else
             {
-                server.Time!.Advance(silence);
+                server.Time.Advance(silence);
                 await client.HearAsync();
             }
         }

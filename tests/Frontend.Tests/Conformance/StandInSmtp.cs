@@ -116,7 +116,8 @@ internal sealed class StandInSmtp(IReadOnlyDictionary<string, string> lies) : St
 
                 if (_isGreeted && server.SilenceAfterHello is { } silence)
                 {
-                    server.Time!.Advance(silence);
+                    await server.Time!.WaitForTimerAsync(2 * silence);
+                    server.Time.Advance(silence);
                     await EndAsync("(silence)", "421 4.4.2 idle");
                     return;
                 }
