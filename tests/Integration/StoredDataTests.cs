@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Npgsql;
@@ -16,24 +17,114 @@ public sealed class StoredDataTests
 {
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Stored");
 
+    public static TheoryData<string> Versions => ["0.3.0", "0.4.0", "0.6.0", "0.7.0"];
+
+    public static TheoryData<string> VersionsWithExports => ["0.6.0", "0.7.0"];
+
     [Theory]
-    [InlineData("0.3.0")]
-    [InlineData("0.4.0")]
+    [MemberData(nameof(Versions))]
     public void An_embedded_store_of_a_released_version_opens_whole(string version)
     {
         using Workplace workplace = new();
-        Directory.CreateDirectory(workplace.DataDirectory);
-        Tool.Run("tar", "-xzf", Path.Combine(Folder, version, "sqlite.tar.gz"), "-C", workplace.DataDirectory);
-        AssertWhole(new NodeSettings(workplace) { SeedUsers = 0 }, version, "sqlite");
+        Unpack(version, "sqlite", workplace.DataDirectory);
+        AssertWhole(new NodeSettings(workplace), version, "sqlite");
     }
 
     [Theory]
-    [InlineData("0.3.0")]
-    [InlineData("0.4.0")]
+    [MemberData(nameof(Versions))]
     public async Task A_database_of_a_released_version_opens_whole(string version)
     {
-        Tool.Require("psql");
         using Workplace workplace = new();
+        AssertWhole(await LoadDatabaseAsync(workplace, version), version, "postgres");
+    }
+
+    [Theory]
+    [InlineData("0.3.0", 7)]
+    [InlineData("0.4.0", 18)]
+    public async Task A_database_is_not_migrated_while_an_incompatible_node_holds_a_lease(string version, int schema)
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = await LoadDatabaseAsync(workplace, version);
+        string database =
+            new NpgsqlConnectionStringBuilder((string)settings.Root["Store"]!["ConnectionString"]!).Database!;
+        await PostgresServer.Shared.ExecuteAsync(
+            "UPDATE node SET name = 'old.example.test', state = 1, lease_until = now() + interval '1 hour'", database);
+
+        ToolResult refused = Node.Refused(settings);
+
+        Assert.Equal(71, refused.ExitCode);
+        Assert.Matches("old.example.test.*Stop all nodes of the old version", refused.Output);
+        Assert.Equal(
+            schema, await PostgresServer.Shared.ExecuteAsync("SELECT max(version) FROM schema_version", database));
+    }
+
+    [Theory]
+    [MemberData(nameof(VersionsWithExports))]
+    public void The_sealed_bodies_and_objects_of_a_released_version_open_whole(string version)
+    {
+        using Workplace workplace = new();
+        Unpack(version, "sealed", workplace.Folder);
+        NodeSettings settings = new(workplace);
+        UseObjects(settings);
+        AssertWhole(settings, version, "sealed");
+    }
+
+    [Fact]
+    public async Task A_database_from_before_object_storage_moves_to_objects_and_back()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = await LoadDatabaseAsync(workplace, "0.4.0");
+        Tool.Run(Programs.MailCluster, "master-key", "create", workplace.File("master.key"));
+        UseObjects(settings);
+        ImapNode.Configure(settings);
+        foreach (string target in (string[])["objects", "database"])
+        {
+            settings.Root["Store"]!["Objects"]!["ReadOnly"] = target == "database";
+            using Node node = Node.Start(settings);
+            Assert.NotEqual(0, (int)JsonNode.Parse(node.Admin("store", "move", "--to", target, "--json"))!["bodies"]!);
+            AssertHas(node, Expected("0.4.0", "postgres"));
+            Assert.Equal(0, node.Stop());
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(VersionsWithExports))]
+    public void The_exports_of_a_released_version_are_imported_whole(string version)
+    {
+        using Workplace workplace = new();
+        Unpack(version, "export", workplace.Folder);
+        NodeSettings settings = new(workplace) { SeedUsers = 0 };
+        ImapNode.Configure(settings);
+        using Node node = Node.Start(settings);
+
+        foreach (string tenant in Directory.GetDirectories(workplace.File("export")))
+        {
+            node.Admin("import", "export", tenant, "--trust");
+        }
+
+        Assert.Equal(Exported(Expected(version, "sealed")), Exported(Read(node, withFolders: true)));
+        Assert.Contains("team@", node.Admin("alias", "list", "example.test"), StringComparison.Ordinal);
+
+        // An export does not keep modification sequences and the flag \Recent.
+        static string Exported(JsonNode data) =>
+            Regex.Replace(data.ToString(), @"MODSEQ \(?\d+|RECENT \d+| ?\\\\Recent", "");
+    }
+
+    private static void Unpack(string version, string name, string folder) => Tool.Run(
+        "tar", "-xzf", Path.Combine(Folder, version, $"{name}.tar.gz"), "-C",
+        Directory.CreateDirectory(folder).FullName);
+
+    private static void UseObjects(NodeSettings settings)
+    {
+        JsonNode store = settings.Root["Store"] ??= new JsonObject();
+        store["MasterKeyFile"] = settings.Workplace.File("master.key");
+        store["Objects"] =
+            new JsonObject { ["Directory"] = Directory.CreateDirectory(settings.Workplace.File("objects")).FullName };
+    }
+
+    private static async Task<NodeSettings> LoadDatabaseAsync(Workplace workplace, string version)
+    {
+        Tool.Require("psql");
         string connection = await PostgresServer.Shared.NewDatabaseAsync();
         NpgsqlConnectionStringBuilder to = new(connection);
         string dump = workplace.File("dump.sql");
@@ -45,17 +136,25 @@ public sealed class StoredDataTests
         string link = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{FreePort.Reserve()}");
         settings.Root["Store"] = new JsonObject { ["Kind"] = "PostgreSql", ["ConnectionString"] = connection };
         settings.Root["Cluster"] = new JsonObject { ["Endpoint"] = link };
-        AssertWhole(settings, version, "postgres");
+        return settings;
+    }
+
+    private static JsonNode Expected(string version, string store) =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(Folder, version, "expected.json")))![store]!;
+
+    private static void AssertHas(Node node, JsonNode expected)
+    {
+        JsonNode found = Read(node, withFolders: expected["folders"] is not null);
+        Assert.True(JsonNode.DeepEquals(expected, found), $"{found}\n is not\n{expected}");
     }
 
     private static void AssertWhole(NodeSettings settings, string version, string store)
     {
-        JsonNode expected =
-            JsonNode.Parse(File.ReadAllText(Path.Combine(Folder, version, "expected.json")))![store]!;
+        JsonNode expected = Expected(version, store);
+        settings.SeedUsers = 1;
         ImapNode.Configure(settings);
         using Node node = Node.Start(settings);
-        JsonNode found = Read(node, withFolders: expected["folders"] is not null);
-        Assert.True(JsonNode.DeepEquals(expected, found), $"{found}\n is not\n{expected}");
+        AssertHas(node, expected);
 
         using (Dialogue dialogue = Dialogue.Smtp(node.Smtp))
         {
@@ -77,6 +176,12 @@ public sealed class StoredDataTests
                 Uidl(after[^1]!) > Uidl(before[^1]!), $"{Uidl(after[^1]!)} is not after those that were given.");
         }
 
+        // The migrated schema takes every kind of change, and its totals include the old mail.
+        UpgradeMail mail = new(users: 1);
+        mail.Write(node, node, static () => { });
+        mail.Restore(node, user: 1);
+        mail.WriteMany(node, user: 1);
+        mail.AssertIntact(node);
         Assert.Equal(0, node.Stop());
     }
 

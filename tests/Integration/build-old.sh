@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds the released versions into artifacts/VERSION, once, for the tests of the group "upgrades".
-# A shallow clone or an export lacks their commits: then nothing is built, and that is no failure.
-# Each is kept in the user's cache by its commit, so that other checkouts need not build it again.
+# Builds the previous release into artifacts/VERSION, once, for the tests of the group "upgrades".
+# A shallow clone or an export lacks its commit: then nothing is built, and that is no failure.
+# It is kept in the user's cache by its commit, so that other checkouts need not build it again.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=build-settings.sh
@@ -35,6 +35,4 @@ build() (
   mv "$target.new" "$target"
 )
 
-build 0.3.0 c44cc539b36296b90fb826cee7cd628ba54e9d8f
-build 0.4.0 55e07b583c14517c86cf9715cf0bd65bf1b11358 -p:PublishReadyToRun=false # it is started too rarely to gain
-build 0.6.0 b70cc9e3fb372b620221410cb5b771f60ab0beea
+build 0.7.0 a230d573295ad2cb8aed92b5dad314c4360f8926 -p:PublishReadyToRun=false # it is started too rarely to gain

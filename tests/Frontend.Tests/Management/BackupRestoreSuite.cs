@@ -211,6 +211,8 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     [Theory]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
+    [InlineData("0.6.0")]
+    [InlineData("0.7.0")]
     public async Task A_backup_of_a_released_version_is_read_and_not_changed(string version)
     {
         var (stored, path) =

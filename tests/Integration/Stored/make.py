@@ -6,7 +6,8 @@
 
 Writes FOLDER/sqlite.tar.gz (a data directory), FOLDER/postgres.sql.gz (a dump) and FOLDER/expected.json: what every
 mailbox holds, as POP3 gives it, and one user's IMAP folders. One folder for each format that was ever released;
-docs/upgrading.md lists them.
+docs/upgrading.md lists them. From 0.6.0 on, it also writes FOLDER/sealed.tar.gz (a data directory with its master key
+and its objects) and FOLDER/export.tar.gz (the exports of that store's tenants).
 """
 import gzip
 import hashlib
@@ -168,11 +169,12 @@ def contents(node):
     return found
 
 
-def play(program, work, store):
+def play(program, work, store, then=lambda node: None):
     node = start(program, work, store)
     try:
         fill(program, node, work)
         found = contents(node)
+        then(node)
         stop(node)
         return found
     finally:
@@ -186,6 +188,25 @@ def sqlite(program, folder):
             for name in ("mailcluster.db", "mailcluster.db-wal", "store.position"):
                 if os.path.exists(f"{work}/data/{name}"):
                     archive.add(f"{work}/data/{name}", name)
+        return found
+
+
+def sealed(program, folder):
+    def export(node):
+        for tenant in ("acme", "books", "xn--mnchen-3ya.example"):
+            command(program, node, "export", "tenant", tenant, f"{work}/export/{tenant}", "--with-passwords")
+
+    with tempfile.TemporaryDirectory() as work:
+        os.makedirs(f"{work}/objects")
+        subprocess.run([program, "master-key", "create", f"{work}/master.key"], check=True, stdout=sys.stderr)
+        store = {"MasterKeyFile": f"{work}/master.key", "Objects": {"Directory": f"{work}/objects"}}
+        found = play(program, work, {"Store": store}, export)
+        with tarfile.open(folder / "sealed.tar.gz", "w:gz") as archive:
+            for name in ("data/mailcluster.db", "data/mailcluster.db-wal", "data/store.position", "master.key", "objects"):
+                if os.path.exists(f"{work}/{name}"):
+                    archive.add(f"{work}/{name}", name)
+        with tarfile.open(folder / "export.tar.gz", "w:gz") as archive:
+            archive.add(f"{work}/export", "export")
         return found
 
 
@@ -228,6 +249,8 @@ def main():
     program, folder = os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2])
     folder.mkdir(parents=True, exist_ok=True)
     expected = {"sqlite": sqlite(program, folder), "postgres": postgres(program, folder)}
+    if "master-key" in subprocess.check_output([program, "--help"], text=True):
+        expected["sealed"] = sealed(program, folder)
     (folder / "expected.json").write_text(json.dumps(expected, ensure_ascii=False, indent=1) + "\n")
 
 

@@ -115,10 +115,11 @@ internal sealed partial class UpgradeMail(int users)
         AssertTotals(node);
     }
 
-    /// <summary>The running totals of the tenant equal the sum over its users.</summary>
+    /// <summary>The running totals of the tenants equal the sum over their users.</summary>
     public static void AssertTotals(Node node)
     {
-        JsonElement[] rows = [.. Json(node, "usage", "--domain", "example.test").EnumerateArray()];
+        JsonElement[] rows = [.. Json(node, "domain", "list").EnumerateArray().SelectMany(
+            domain => Json(node, "usage", "--domain", domain.GetProperty("name").GetString()!).EnumerateArray())];
         JsonElement[] tenants = [.. Json(node, "usage").EnumerateArray()];
         Assert.Equal(Totals(rows), Totals(tenants));
         Assert.Equal(Sum(rows, "users"), Sum(tenants, "users"));
