@@ -7,9 +7,9 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Mail can be imported through any node, whichever node owns the mailbox.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(SharedCluster))]
 [Trait("Group", "cluster")]
-public sealed class ClusterImportTests(SharedCluster shared) : IClassFixture<SharedCluster>, IDisposable
+public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
 {
     private const int Nodes = SharedCluster.Nodes;
     private const int Users = 4;

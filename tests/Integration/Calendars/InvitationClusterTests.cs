@@ -4,16 +4,17 @@ using Xunit;
 namespace MailCluster.Integration.Calendars;
 
 [Trait("Group", "calendars")]
-[Collection(nameof(Alone))]
-public sealed class InvitationClusterTests
+[Collection(nameof(SharedCluster))]
+public sealed class InvitationClusterTests(SharedCluster shared)
 {
     /// <summary>The users' mailboxes are on different nodes, and each user connects to the other's node.</summary>
     [Fact]
     public void An_invitation_and_its_answer_cross_nodes()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, 30, InvitationHosts.AddWebListener, isLoopback: true);
-        int far = Enumerable.Range(2, 29).First(user => cluster.HomeOf(user) != cluster.HomeOf(1));
-        CalendarUser organizer = new(cluster[cluster.HomeOf(far)], 1), attendee = new(cluster[cluster.HomeOf(1)], far);
+        NodeCluster cluster = shared.Cluster;
+        int near = shared.TakeUser(), home = cluster.HomeOf(near);
+        int far = shared.TakeUsers(20).First(user => cluster.HomeOf(user) != home);
+        CalendarUser organizer = new(cluster[cluster.HomeOf(far)], near), attendee = new(cluster[home], far);
         cluster.Admin(1, "alias", "add", "Chair@example.test", organizer.Address);
         string[] attendees = [attendee.Address, .. Enumerable.Range(0, 999).Select(n => $"nobody{n}@example.test")];
 

@@ -4,21 +4,19 @@ using Xunit;
 namespace MailCluster.Integration.Calendars;
 
 [Trait("Group", "calendars")]
-[Collection(nameof(Alone))]
-public sealed class SharedCalendarClusterTests
+[Collection(nameof(SharedCluster))]
+public sealed class SharedCalendarClusterTests(SharedCluster shared)
 {
-    /// <summary>The rights change on the node of the owner's mailbox, and the client uses the other node.</summary>
+    /// <summary>The rights change on the node of the owner's mailbox, and the client uses another node.</summary>
     [Fact]
     public void A_grant_and_its_removal_apply_at_once_on_another_node()
     {
-        using Workplace workplace = new();
-        CalendarClients.MakeCertificate(workplace);
-        using NodeCluster cluster = NodeCluster.Start(
-            2, 3, settings => CalendarClients.Configure(settings, workplace), isLoopback: true);
-        int near = cluster.HomeOf(1), far = 3 - near;
-        CalendarUser owner = new(cluster[near], 1), guest = new(cluster[near], 3);
-        string[] share = [owner.Address, Node.User(2), "--calendar", "default"];
-        using CalendarClients clients = new(workplace, cluster[far].Endpoint("web").Port, 2) { UsesShares = true };
+        NodeCluster cluster = shared.Cluster;
+        int ann = shared.TakeUser(), bob = shared.TakeUser();
+        int near = cluster.HomeOf(ann), far = 1 + (near % cluster.Count);
+        CalendarUser owner = new(cluster[near], ann), guest = new(cluster[near], shared.TakeUser());
+        string[] share = [owner.Address, Node.User(bob), "--calendar", "default"];
+        using CalendarClients clients = new(shared.Files, cluster[far].Endpoint("web").Port, bob) { UsesShares = true };
         owner.Put("open", SharedCalendarTests.Event("open", "CLASS:PUBLIC"));
 
         cluster.Admin(near, ["share", "add", .. share, "--level", "write"]);
@@ -26,12 +24,12 @@ public sealed class SharedCalendarClusterTests
         Assert.Equal(["11:00 open"], clients.KhalDay());
         File.WriteAllText(
             Path.Combine(clients.Folder("ics"), "plan.ics"),
-            CalendarUser.Meeting("plan", Node.User(2), [guest.Address])
+            CalendarUser.Meeting("plan", Node.User(bob), [guest.Address])
                 .Replace("RRULE:FREQ=WEEKLY\r\n", "", StringComparison.Ordinal));
         clients.Vdirsyncer();
         guest.WaitFor("plan", "ORGANIZER", "SENT-BY", owner.Address);
         Until.True(
-            () => cluster.Admin(near, "trace", "--address", Node.User(2))
+            () => cluster.Admin(near, "trace", "--address", Node.User(bob))
                 .Contains("queued by the sender's calendar", StringComparison.Ordinal),
             "the trace names the writer", state: () => cluster.Admin(near, "trace"));
 

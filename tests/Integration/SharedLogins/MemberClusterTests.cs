@@ -3,22 +3,23 @@ using Xunit;
 
 namespace MailCluster.Integration.SharedLogins;
 
-[Collection(nameof(Alone))]
+[Collection(nameof(SharedCluster))]
 [Trait("Group", "cluster")]
-public sealed class MemberClusterTests
+public sealed class MemberClusterTests(SharedCluster shared)
 {
     private const string Info = "info@example.test";
 
     [Fact]
     public void A_right_that_one_node_removes_is_gone_at_the_next_command_on_another()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, 2, ImapNode.Configure);
+        NodeCluster cluster = shared.Cluster;
+        int ann = shared.TakeUser(), bob = shared.TakeUser();
         cluster.Admin(1, "shared-mailbox", "add", Info);
-        cluster.Admin(1, "shared-mailbox", "add-member", Info, Node.User(1));
-        cluster.Admin(1, "shared-mailbox", "add-member", Info, Node.User(2));
-        using Dialogue removed = Open(1), unnoticed = Open(2);
+        cluster.Admin(1, "shared-mailbox", "add-member", Info, Node.User(ann));
+        cluster.Admin(1, "shared-mailbox", "add-member", Info, Node.User(bob));
+        using Dialogue removed = Open(ann), unnoticed = Open(bob);
 
-        cluster.Admin(1, "shared-mailbox", "remove-member", Info, Node.User(1));
+        cluster.Admin(1, "shared-mailbox", "remove-member", Info, Node.User(ann));
         removed.Expect("-ERR Access to the mailbox was withdrawn");
         unnoticed.Ask("STAT", "+OK");
 

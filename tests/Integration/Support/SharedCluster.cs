@@ -1,15 +1,24 @@
+using MailCluster.Integration.Calendars;
 using Xunit;
 
 namespace MailCluster.Integration.Support;
 
-/// <summary>One cluster for the tests of a class that neither stop nor reconfigure a node.</summary>
-public sealed class SharedCluster : IDisposable
+/// <summary>
+/// One cluster for the tests that neither stop nor reconfigure a node. Its collection runs like <see cref="Alone"/>.
+/// </summary>
+[CollectionDefinition(nameof(SharedCluster), DisableParallelization = true)]
+public sealed class SharedCluster : ICollectionFixture<SharedCluster>, IDisposable
 {
     public const int Nodes = 3;
-    private const int Users = 25;
+    private const int Users = 40;
 
-    private readonly Lazy<NodeCluster> _cluster = new(() => NodeCluster.Start(Nodes, Users));
+    private readonly Lazy<NodeCluster> _cluster;
     private int _taken;
+
+    public SharedCluster() => _cluster = new(Start);
+
+    /// <summary>The directory with the nodes' certificate, for <see cref="CalendarClients"/>.</summary>
+    internal Workplace Files { get; } = new();
 
     internal NodeCluster Cluster => _cluster.Value;
 
@@ -21,11 +30,25 @@ public sealed class SharedCluster : IDisposable
         return Enumerable.Range(_taken - count + 1, count);
     }
 
+    public int TakeUser() => TakeUsers(1).Single();
+
     public void Dispose()
     {
         if (_cluster.IsValueCreated)
         {
             _cluster.Value.Dispose();
         }
+
+        Files.Dispose();
+    }
+
+    private NodeCluster Start()
+    {
+        CalendarClients.MakeCertificate(Files);
+        return NodeCluster.Start(Nodes, Users, isLoopback: true, configure: settings =>
+        {
+            ImapNode.Configure(settings);
+            CalendarClients.Configure(settings, Files);
+        });
     }
 }
