@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using MailCluster.Frontend.Options;
+using MailCluster.NodeHost;
 using MailCluster.Testing;
 using Microsoft.Extensions.Configuration;
 using Xunit;
@@ -44,6 +45,10 @@ public sealed class RunningNode : IAsyncLifetime
             ["MailCluster:Http:Endpoint"] = "127.0.0.1:0",
             ["MailCluster:Node:DrainTimeout"] = "00:00:05",
             ["MailCluster:BackPressure:MinFreeDisk"] = MinFreeDisk.ToString(CultureInfo.InvariantCulture),
+
+            // Other tests keep the machine busy, which must not make this node reject clients.
+            ["MailCluster:BackPressure:MaxTurnDelay"] = "00:00:00",
+            ["MailCluster:BackPressure:MaxCommitDelay"] = "00:00:00",
         };
         if (Resolver is not null)
         {
@@ -62,7 +67,8 @@ public sealed class RunningNode : IAsyncLifetime
             MigratedStore.Prepare(DataDirectory, Time.GetUtcNow());
         }
 
-        _node = await Composition.OpenAsync(options, Stream.Null, Time);
+        ReadyRsaKeys.UseForDkim();
+        _node = await Composition.OpenAsync(options, new FailureLog(), Time);
         await _node.StartAsync(CancellationToken.None);
     }
 

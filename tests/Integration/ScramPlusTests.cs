@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.NodeHost;
 using Xunit;
 
 namespace MailCluster.Integration;
@@ -121,7 +122,7 @@ public sealed class ScramPlusTests
     {
         ECDsa? ecdsa = signature.StartsWith("ECDSA", StringComparison.Ordinal)
             ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : null;
-        RSA? rsa = ecdsa is null ? RSA.Create(2048) : null;
+        RSA? rsa = ecdsa is null ? ReadyRsaKeys.Create() : null;
         HashAlgorithmName hash = new(signature[(signature.IndexOf('-', StringComparison.Ordinal) + 1)..]);
         CertificateRequest request = ecdsa is not null
             ? new("CN=localhost", ecdsa, hash) : new("CN=localhost", rsa!, hash, RSASignaturePadding.Pkcs1);

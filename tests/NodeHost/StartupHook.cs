@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using MailCluster.NodeHost;
 
 /// <summary>
 /// Lets one process of the real program run several nodes, one after the other. The runtime calls this class before
@@ -21,6 +22,8 @@ internal static partial class StartupHook
 
     public static void Initialize()
     {
+        ReadyRsaKeys.UseForDkim();
+
         // Handlers run in the reverse order of their registration, so this one runs after the node's.
         using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
         {

@@ -24,6 +24,9 @@ public static class SigningKeys
     /// </summary>
     private const int RsaBits = 2048;
 
+    /// <summary>Returns a new RSA key in PKCS #8. Only tests replace it, to save the time of generating keys.</summary>
+    internal static Func<byte[]> RsaSource { get; set; } = MakeRsa;
+
     /// <summary>
     /// Generates a key. It is inactive, because its record must be published first. The selector consists of the
     /// algorithm and the time, so two keys of one algorithm created in the same second get the same selector.
@@ -33,7 +36,7 @@ public static class SigningKeys
     {
         var (kind, key) = algorithm switch
         {
-            Rsa => ("rsa", MakeRsa()),
+            Rsa => ("rsa", RsaSource()),
             Ed25519 => ("ed", EncodeEd25519(RandomNumberGenerator.GetBytes(Ed25519PrivateKeyParameters.KeySize))),
             _ => throw new ArgumentException($"Unknown DKIM algorithm: {algorithm}.", nameof(algorithm)),
         };

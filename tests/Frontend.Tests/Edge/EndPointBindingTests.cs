@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.Frontend.Edge.Tls;
+using MailCluster.NodeHost;
 using MailCluster.Shared.Sasl;
 using Xunit;
 
@@ -16,7 +17,7 @@ public sealed class EndPointBindingTests
     public void Channel_binding_uses_the_hash_of_the_certificate_signature(string name, int length)
     {
         var hash = new HashAlgorithmName(name);
-        using var rsa = RSA.Create(2048);
+        using var rsa = ReadyRsaKeys.Create();
         using var ecdsa = ECDsa.Create(ECCurve.NamedCurves.nistP384);
         foreach (var request in (CertificateRequest[])
             [new("CN=a", rsa, hash, RSASignaturePadding.Pkcs1), new("CN=b", ecdsa, hash)])
@@ -34,7 +35,7 @@ public sealed class EndPointBindingTests
     [Fact]
     public void A_signature_with_its_hash_in_parameters_has_no_binding()
     {
-        using var rsa = RSA.Create(2048);
+        using var rsa = ReadyRsaKeys.Create();
         using var certificate =
             SelfSigned(new("CN=a", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pss));
 

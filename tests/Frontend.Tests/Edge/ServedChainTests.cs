@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using MailCluster.Frontend.Edge.Tls;
+using MailCluster.NodeHost;
 using MailCluster.Remote.Certificates;
 using Xunit;
 
@@ -127,7 +128,7 @@ public sealed class ServedChainTests(ServedChainTests.Fixture fixture) : IClassF
         };
 
         public Fixture() =>
-            (Ecdsa, Rsa) = (Write(0, ECDsa.Create(ECCurve.NamedCurves.nistP256)), Write(1, RSA.Create(2048)));
+            (Ecdsa, Rsa) = (Write(0, ECDsa.Create(ECCurve.NamedCurves.nistP256)), Write(1, ReadyRsaKeys.Create()));
 
         public List<string> Ecdsa { get; }
 

@@ -93,7 +93,7 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
         if (isCluster)
         {
             node.Settings["Cluster:Endpoint"] = FreePort.OnLoopback().ToString();
-            node.Settings["Cluster:LeaseDuration"] = "00:00:10";
+            node.Settings["Cluster:LeaseDuration"] = "00:01:00";
             (node.Settings["Store:Kind"], node.Settings["Store:ConnectionString"]) = ("PostgreSql", Databases.Store);
             node.Settings["Restore:Databases:0:Name"] = BackupName;
             node.Settings["Restore:Databases:0:ConnectionString"] = Databases.Copy;

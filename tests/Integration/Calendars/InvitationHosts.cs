@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.NodeHost;
 
 namespace MailCluster.Integration.Calendars;
 
@@ -67,7 +68,7 @@ public sealed class InvitationHosts : IDisposable
 
     private void AddKey(Node node, string domain)
     {
-        using RSA key = RSA.Create(2048);
+        using RSA key = ReadyRsaKeys.Create();
         string record = $"v=DKIM1; k=rsa; p={Convert.ToBase64String(key.ExportSubjectPublicKeyInfo())}";
         _hosts.Dns.AddText($"test._domainkey.{domain}", record[..200], record[200..]);
         string file = _homePlace.Write($"{domain}.pem", key.ExportPkcs8PrivateKeyPem());

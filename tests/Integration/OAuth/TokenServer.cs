@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Web;
+using MailCluster.NodeHost;
 using MailCluster.Testing;
 
 namespace MailCluster.Integration.OAuth;
@@ -16,7 +17,7 @@ internal sealed class TokenServer : IDisposable
     public const string Secret = "s3cret+&=";
 
     private readonly HttpListener _listener = new();
-    private readonly RSA _key = RSA.Create(2048);
+    private readonly RSA _key = ReadyRsaKeys.Create();
     private readonly ConcurrentDictionary<string, string> _valid = [];
     private string _refreshToken = "first";
     private int _polls;

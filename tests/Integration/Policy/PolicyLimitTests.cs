@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.NodeHost;
 using MailCluster.Testing.Dns;
 using Xunit;
 
@@ -55,7 +56,7 @@ public sealed class PolicyLimitTests
     {
         using Workplace here = new(), there = new();
         using OtherHosts hosts = new();
-        using RSA key = RSA.Create(2048);
+        using RSA key = ReadyRsaKeys.Create();
         CertificateRequest request = new("CN=right.old.test", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         SubjectAlternativeNameBuilder names = new();
         names.AddDnsName("right.old.test");
