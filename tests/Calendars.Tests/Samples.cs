@@ -14,9 +14,7 @@ internal static class Samples
         + "|BEGIN:DAYLIGHT|DTSTART:16010101T020000|TZOFFSETFROM:+0100|TZOFFSETTO:+0200"
         + "|RRULE:FREQ=YEARLY;INTERVAL=1;BYDAY=-1SU;BYMONTH=3|END:DAYLIGHT|END:VTIMEZONE";
 
-    public static int Seed { get; } = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { Length: > 0 } text
-        ? int.Parse(text, CultureInfo.InvariantCulture)
-        : 5545;
+    public static int Seed { get; } = TestSeed.Get(5545);
 
     public static byte[] Bytes(string lines) =>
         Encoding.UTF8.GetBytes(lines.Replace("|", "\r\n", StringComparison.Ordinal) + "\r\n");

@@ -151,8 +151,7 @@ public sealed class BodyHashTests(ITestOutputHelper output)
 
     private Random Seeded()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next();
+        int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         return new Random(seed);
     }

@@ -15,9 +15,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     private const int Nodes = 3;
     private const int Users = 25;
 
-    private int Seed { get; } =
-        int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     [Trait("Group", "quick")]

@@ -17,9 +17,7 @@ public sealed class DatabaseFailoverTests(ITestOutputHelper output)
     private const int Nodes = 2;
     private const int Users = 20;
 
-    private int Seed { get; } =
-        int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     public void After_a_database_failover_all_mail_exists_once_and_nodes_recover()

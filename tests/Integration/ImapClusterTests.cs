@@ -20,9 +20,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     /// <summary>The number of commands sent by each session that changes the folder.</summary>
     private const int Changes = 60;
 
-    private int Seed { get; } =
-        int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     public void Sessions_on_all_nodes_see_each_change_once_and_in_order()

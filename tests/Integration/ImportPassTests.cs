@@ -32,7 +32,7 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
     [InlineData("mdbox")]
     public void Every_pass_brings_the_seeded_changes_and_keeps_UIDs_and_POP3_ids(string format)
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given : 1;
+        int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         Random random = new(seed);
         int pop3s = FreePort.OnLoopback().Port;

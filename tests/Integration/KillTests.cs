@@ -13,12 +13,7 @@ public sealed class KillTests(ITestOutputHelper output)
     [Fact]
     public void After_kill_9_under_load_every_acknowledged_message_is_in_its_mailbox_exactly_once()
     {
-        int seed = Random.Shared.Next(1_000_000);
-        if (int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given))
-        {
-            seed = given;
-        }
-
+        int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = Users };

@@ -19,9 +19,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
     /// <summary>A copy is sent again if its node died between the remote server's 250 and the commit.</summary>
     private static readonly TimeSpan AroundKill = TimeSpan.FromSeconds(5);
 
-    private int Seed { get; } =
-        int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     public void Despite_crashes_each_recipient_is_delivered_or_listed_in_a_bounce()

@@ -17,8 +17,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
     [Fact]
     public void A_rolling_restart_under_load_fails_no_transaction_and_loses_no_removal()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given)
-            ? given : Random.Shared.Next(1_000_000);
+        int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users, settings => settings.HasOwnProcess = true);
         ClusterLoad load = new(cluster, seed, slowsDown: false);

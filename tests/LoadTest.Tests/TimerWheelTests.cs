@@ -17,7 +17,7 @@ public sealed class TimerWheelTests
     [Fact]
     public void A_timer_fires_at_its_time_or_up_to_a_tick_later_and_never_before()
     {
-        var random = new Random(7);
+        var random = new Random(TestSeed.Get(7));
         var wheel = new TimerWheel();
         var fired = new List<Probe>();
         var timers = Enumerable.Range(0, 3000).Select(_ => new Probe(fired)).ToArray();

@@ -6,7 +6,7 @@ using MailCluster.Testing;
 // Usage: [--seconds N] [--seed N] [target …]. Seconds are per target (default 3). A failure is printed with its seed
 // and gives exit code 1.
 var seconds = 3.0;
-var seed = Random.Shared.Next();
+var seed = 1;
 var names = new List<string>();
 for (var i = 0; i < args.Length; i++)
 {
@@ -33,12 +33,14 @@ foreach (var target in FuzzTarget.All.Where(x => names.Count == 0 || names.Conta
     byte[] input = [];
     try
     {
-        for (; Stopwatch.GetElapsedTime(start).TotalSeconds < seconds; inputs++)
+        await Task.Run(() =>
         {
-            input = mutator.Next();
-            target.Run(input);
-        }
-
+            for (; Stopwatch.GetElapsedTime(start).TotalSeconds < seconds; inputs++)
+            {
+                input = mutator.Next();
+                target.Run(input);
+            }
+        }).WaitAsync(TimeSpan.FromSeconds(seconds + 60)); // An input on which the target hangs is a finding too.
         Console.WriteLine($"{target.Name}: {inputs} inputs, seed {seed}, no finding");
     }
     catch (Exception finding)

@@ -25,7 +25,7 @@ public sealed class FuzzTargetTests
     public void Target_finds_nothing_in_mutations_of_its_corpus(string name)
     {
         var target = FuzzTarget.All.Single(x => x.Name == name);
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var mutator = new Mutator(seed, target.Corpus(), FuzzTarget.Words());
         for (var i = 0; i < Mutations; i++)
         {

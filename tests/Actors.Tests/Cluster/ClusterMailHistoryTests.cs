@@ -20,7 +20,7 @@ public sealed class ClusterMailHistoryTests
     [Fact]
     public void Planned_moves_under_load_lose_no_message_and_no_removal_and_refuse_nobody()
     {
-        for (var seed = 1; seed <= Seeds; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             var history = new History(seed);
             history.Play(moves: true, kills: false);
@@ -33,7 +33,7 @@ public sealed class ClusterMailHistoryTests
     [Fact]
     public void Moves_and_kills_neither_lose_nor_duplicate_acknowledged_mail()
     {
-        for (var seed = 1; seed <= Seeds; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             new History(seed).Play(moves: true, kills: true);
         }

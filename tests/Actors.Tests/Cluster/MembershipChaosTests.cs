@@ -9,7 +9,7 @@ namespace MailCluster.Actors.Tests.Cluster;
 /// </summary>
 public sealed class MembershipChaosTests
 {
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, SeedCount.Of(60))];
+    public static TheoryData<int> Seeds => [.. TestSeed.Range(SeedCount.Of(60))];
 
     [Theory, MemberData(nameof(Seeds))]
     public void Under_random_faults_no_shard_has_two_owners_and_each_ends_with_one(int seed)

@@ -76,7 +76,7 @@ public sealed class MessageImporterTests
     [Trait("Requirement", "STANXPOP3-C0009")]
     public void No_two_messages_of_a_mailbox_ever_show_the_same_unique_id()
     {
-        for (var seed = 1; seed <= 60; seed++)
+        foreach (var seed in TestSeed.Range(60))
         {
             using var run = new MailboxRun((ulong)seed);
             var random = new Random(seed);

@@ -24,10 +24,8 @@ public sealed class SpoolHistoryTests
     [Fact]
     public void Under_random_faults_an_acknowledged_message_reaches_each_mailbox_exactly_once()
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
         var spooled = 0;
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             try
             {
@@ -41,7 +39,7 @@ public sealed class SpoolHistoryTests
             }
         }
 
-        Assert.True(alone is not null || spooled > 10 * Seeds, $"Only {spooled} were spooled.");
+        Assert.True(TestSeed.IsSingle || spooled > 10 * Seeds, $"Only {spooled} were spooled.");
     }
 
     private sealed class History(int seed)

@@ -20,10 +20,8 @@ public sealed class LimitHistoryTests
     [Fact]
     public void Under_random_faults_no_source_exceeds_its_limits_and_no_permit_leaks()
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
         var (restarts, forgotten, unreachable) = (0L, 0, 0);
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             try
             {
@@ -39,7 +37,7 @@ public sealed class LimitHistoryTests
             }
         }
 
-        Assert.True(alone is not null || (restarts > Seeds && forgotten > Seeds && unreachable > Seeds));
+        Assert.True(TestSeed.IsSingle || (restarts > Seeds && forgotten > Seeds && unreachable > Seeds));
     }
 
     private sealed class History(int seed) : IDisposable

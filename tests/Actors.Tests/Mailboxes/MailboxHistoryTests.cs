@@ -22,9 +22,7 @@ public sealed class MailboxHistoryTests
     [Fact]
     public void Under_random_faults_replies_are_correct_and_ids_increase()
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             try
             {

@@ -61,7 +61,7 @@ public sealed class MailboxStateTests
     [Trait("Requirement", "STANXPOP3-C0008")]
     public void Message_numbers_and_imported_unique_ids_never_collide()
     {
-        for (var seed = 0; seed < 50; seed++)
+        foreach (var seed in TestSeed.Range(50, first: 0))
         {
             var random = new Random(seed);
             var state = With(0);
@@ -92,7 +92,7 @@ public sealed class MailboxStateTests
     [Fact]
     public void The_state_agrees_with_a_plain_list_over_random_events()
     {
-        for (var seed = 0; seed < 200; seed++)
+        foreach (var seed in TestSeed.Range(200, first: 0))
         {
             var random = new Random(seed);
             var state = With(random.Next(4));

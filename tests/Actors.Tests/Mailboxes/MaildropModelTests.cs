@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
@@ -34,9 +33,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
     [Trait("Requirement", "STANXPOP3-V0006")]
     public void Over_100_000_steps_no_id_is_reused_and_no_unmarked_message_is_removed()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
-            ? ulong.Parse(given, CultureInfo.InvariantCulture)
-            : (ulong)Random.Shared.NextInt64();
+        var seed = (ulong)TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         try
         {

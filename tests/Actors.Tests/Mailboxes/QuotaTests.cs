@@ -136,10 +136,8 @@ public sealed class QuotaTests
     [Trait("Requirement", "STANXPOP3-E0004")]
     public void Random_histories_with_crashes_have_one_notice_per_crossing()
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
         var notices = 0;
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             try
             {

@@ -67,8 +67,7 @@ public sealed class SealedFormatTests
     [Fact]
     public void Cut_and_damaged_base64_comes_back_byte_for_byte()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out var given)
-            ? given : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var (random, odd, shorter) = (new Random(seed), "\r\n= \t\0A+/-\u00e4"u8.ToArray(), 0);
         for (var round = 0; round < 5000; round++)
         {

@@ -19,9 +19,7 @@ public sealed class OutboundHistoryTests
     [Fact]
     public void Under_random_faults_every_message_is_delivered_or_bounced()
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             try
             {

@@ -238,7 +238,7 @@ public abstract class FolderSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task Lists_and_changes_agree_with_the_rows_after_any_writes()
     {
-        var (alice, random) = (await Store.AddUserAsync(), new Random(5));
+        var (alice, random) = (await Store.AddUserAsync(), new Random(TestSeed.Get(5)));
         await Store.CommitAsync(new StoreOperation.InsertFolder(alice, Second, "a", new UidValidity(9), null));
         var views = new[] { await Store.Folders.LoadAsync(alice, FolderId.Inbox, Token) }.ToList();
         for (var step = 1; step <= 300; step++)

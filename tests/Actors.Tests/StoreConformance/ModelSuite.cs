@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -24,9 +23,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task A_store_holds_exactly_the_committed_data_across_crashes()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
-            ? int.Parse(given, CultureInfo.InvariantCulture)
-            : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var user = 0; user < Users; user++)
         {

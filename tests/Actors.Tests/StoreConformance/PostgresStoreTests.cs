@@ -68,9 +68,7 @@ public sealed class PostgresStoreTests : IDisposable
     [Fact]
     public async Task Parallel_commit_queues_preserve_the_order_within_each_mailbox()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { } given
-            ? int.Parse(given, CultureInfo.InvariantCulture)
-            : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         await using var store = await _engine.OpenPostgresAsync(TimeProvider.System);
         var users = new List<MailboxId>();

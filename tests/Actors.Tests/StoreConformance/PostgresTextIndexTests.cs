@@ -17,7 +17,7 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
     [Fact]
     public async Task Verdicts_stay_the_same_when_entries_are_packed_and_rebuilt_and_on_another_node()
     {
-        var (alice, random) = (await Store.AddUserAsync(), new Random(58));
+        var (alice, random) = (await Store.AddUserAsync(), new Random(TestSeed.Get(58)));
         var bodies = await DeliverAsync(Segment.SlotsMax, alice);
         string[] texts = [.. bodies.Select(_ => random.GetString("abcdefgh東京都", random.Next(200)))];
         texts[1] = random.GetString("abcdefghijklmnopqrstuvwxyz", 20_000);

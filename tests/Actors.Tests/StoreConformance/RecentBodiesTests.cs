@@ -9,7 +9,7 @@ public sealed class RecentBodiesTests
     [Fact]
     public void After_the_ring_wraps_a_body_is_either_complete_or_absent()
     {
-        var (recent, random, bodies) = (new RecentBodies(), new Random(1), new List<byte[]>());
+        var (recent, random, bodies) = (new RecentBodies(), new Random(TestSeed.Get()), new List<byte[]>());
         var (room, oldest) = (new byte[40_000], 0);
         for (var id = 0; id < 3000; id++)
         {

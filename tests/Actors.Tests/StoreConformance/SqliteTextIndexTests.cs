@@ -10,7 +10,7 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
     [Fact]
     public async Task Writes_are_merged_and_the_sweeper_frees_what_removed_rows_took()
     {
-        var (alice, random) = (await Store.AddUserAsync(), new Random(1));
+        var (alice, random) = (await Store.AddUserAsync(), new Random(TestSeed.Get()));
         foreach (var body in await DeliverAsync(60, alice))
         {
             await AddAsync(alice, (body, random.GetString("abcdefghijklmnopqrstuvwxyz", 3000)));

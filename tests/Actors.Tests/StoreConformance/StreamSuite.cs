@@ -22,7 +22,7 @@ public abstract class StreamSuite(IStoreEngine engine) : StoreSuite(engine)
         var alice = await Store.AddUserAsync();
         var chunk = new byte[BodyLayout.ChunkOctets];
         var buffer = new byte[BodyLayout.ChunkOctets];
-        var random = new Random(1);
+        var random = new Random(TestSeed.Get());
         await StreamAsync(alice, 1, 1, chunk, buffer, random);
         var managed = GC.GetTotalMemory(true);
         var native = Engine.NativeOctets;

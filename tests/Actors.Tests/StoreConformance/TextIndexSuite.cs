@@ -35,8 +35,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task The_index_never_excludes_a_match_during_concurrent_additions()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out var given)
-            ? given : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(200, alice);

@@ -70,7 +70,7 @@ public sealed class ShardPlacementTests
         await using var nodes = new Nodes();
         await nodes.StartAsync(members: 3, outsiders: 0);
         var placement = nodes.Placement(_ => false, _check);
-        for (var seed = 1; seed <= Seeds; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             var random = new Random(seed);
             var owners = random.Next(1, 4);

@@ -214,7 +214,7 @@ public sealed class ImportFileTests
     [Fact]
     public void Mutated_files_are_read_or_refused_without_another_exception()
     {
-        var random = new Random(1);
+        var random = new Random(TestSeed.Get());
         for (var round = 0; round < 500; round++)
         {
             var file = Encoding.UTF8.GetBytes(

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Shared.Accounts;
@@ -116,9 +115,7 @@ public sealed partial class PacketTests(RunningNode node, ITestOutputHelper outp
 
     private Random Seeded()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { Length: > 0 } text
-            ? int.Parse(text, CultureInfo.InvariantCulture)
-            : Random.Shared.Next();
+        var seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         return new Random(seed);
     }

@@ -12,7 +12,7 @@ public sealed class TimerWheelTests
     [Fact]
     public void A_timer_never_comes_early_and_at_most_one_tick_late()
     {
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         var asked = new List<Owner>();
         for (var i = 0; i < 2000; i++)
         {

@@ -299,7 +299,7 @@ public sealed class FetchTests : IAsyncDisposable
     [Fact]
     public async Task A_message_with_arbitrary_bytes_can_be_fetched()
     {
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         for (var run = 0; run < 300; run++)
         {
             var octets = new byte[random.Next(400)];
@@ -443,7 +443,7 @@ public sealed class FetchTests : IAsyncDisposable
     [Fact]
     public async Task A_download_of_mixed_message_kinds_returns_each_once()
     {
-        var random = new Random(3);
+        var random = new Random(TestSeed.Get(3));
         string[] lines = ["plain\r\n", "plain\r\n", "plain\r\n", "bare\n", "a \0 b\r\n"];
         FolderMessage[] messages =
         [

@@ -145,7 +145,7 @@ public sealed class IrregularFieldTests
             "<", ">", "(", ")", "\"", "\\", ",", ";", ":", "@", ".", " ", "=", "*", "'", "/", "[", "]", "=?a?q?", "?=",
             "\e$B", "\e(B", "\u00C3\u00A4", "\u00E4", "name", "*0*=", "%", "\r\n ",
         ];
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         for (var run = 0; run < 3000; run++)
         {
             var value = string.Concat(random.GetItems(pieces, random.Next(12)));

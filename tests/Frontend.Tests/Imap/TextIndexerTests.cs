@@ -43,7 +43,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     [Fact]
     public async Task Long_messages_use_smaller_batches_and_removed_ones_are_skipped()
     {
-        var random = new Random(1);
+        var random = new Random(TestSeed.Get());
         FolderMessage[] books = [.. Enumerable.Range(0, 5).Select(_ => _bodies.Add(
             $"Subject: x\r\n\r\n{random.GetString("abcdefghijklmnopqrstuvwxyz0123456789", 10_000)}\r\n"))];
         _bodies.Remove(books[4]);

@@ -211,7 +211,7 @@ public sealed class UserExportTests
     public void Any_text_gives_rows_or_faults()
     {
         string[] pieces = ["a@x", ",", ";", "|", "\t", "\"", " ", "\n", "\r", ":", "#", "smtp:", "<", ">", "{", "}", "\\", "\0"];
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         for (var run = 0; run < 2000; run++)
         {
             var text = string.Concat(random.GetItems(pieces, random.Next(12)));

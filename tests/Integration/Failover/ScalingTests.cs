@@ -20,9 +20,7 @@ public sealed class ScalingTests(ITestOutputHelper output)
 
     private static IEnumerable<int> WatchedUsers => Enumerable.Range(Users + 1, Watched);
 
-    private int Seed { get; } = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given)
-        ? given
-        : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     public void Nothing_is_lost_or_doubled_and_idling_clients_miss_nothing()

@@ -24,9 +24,8 @@ public sealed class MailModelTests
     [Fact]
     public async Task Generated_traffic_between_three_tenants_keeps_I9_and_I12_to_I14()
     {
-        int? first = Number("MAILCLUSTER_SEED");
-        int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (first is null ? 100 : 1);
-        IEnumerable<int> played = Enumerable.Range(first ?? 1, seeds).Union(first is null ? s_rareSeeds : []);
+        int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (TestSeed.IsSingle ? 1 : 100);
+        IEnumerable<int> played = Enumerable.Range(TestSeed.Get(), seeds).Union(TestSeed.IsSingle ? [] : s_rareSeeds);
         foreach (int[] batch in played.Chunk(SeedsPerNode))
         {
             await using ModelNode node = new();

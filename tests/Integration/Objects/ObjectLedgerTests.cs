@@ -14,8 +14,7 @@ public sealed class ObjectLedgerTests(ITestOutputHelper output)
     [Fact]
     public void Every_acknowledged_message_is_there_once_and_whole()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given)
-            ? given : Random.Shared.Next(1_000_000);
+        int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         using Bucket bucket = new();
         using NodeCluster cluster = NodeCluster.Start(2, Users, bucket.Configure, isLoopback: true);

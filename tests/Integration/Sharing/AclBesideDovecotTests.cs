@@ -18,7 +18,7 @@ public sealed partial class AclBesideDovecotTests(ITestOutputHelper output)
     [Fact]
     public void Seeded_commands_get_the_answers_of_Dovecot()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given : 2;
+        int seed = TestSeed.Get(2);
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         Random random = new(seed);
         using Workplace ourPlace = new();

@@ -31,9 +31,7 @@ public sealed partial class SieveLedgerTests(ITestOutputHelper output)
         redirect :copy "user0009@example.test";
         """;
 
-    private int Seed { get; } =
-        int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out int given) ? given
-            : Random.Shared.Next(1_000_000);
+    private int Seed { get; } = TestSeed.Get();
 
     [Fact]
     public void Every_message_is_in_its_folders_and_redirected_exactly_once()

@@ -226,7 +226,7 @@ public sealed class HostDemandsTests : IAsyncLifetime
         };
         var policies = new StsPolicies(
             sts, dns, new StsHttpSource(sts, options, dns, time), new SavedPolicies(), _measured.Dns, time);
-        return await new RouteFinder(options, dns, policies, _measured.Dns, Random.Shared).FindAsync(
+        return await new RouteFinder(options, dns, policies, _measured.Dns, new Random(TestSeed.Get())).FindAsync(
             new QueueKey("example.test", new TenantId(0)), TestContext.Current.CancellationToken);
     }
 }

@@ -339,5 +339,5 @@ public sealed class RouteFinderTests : IAsyncDisposable
         options,
         new DnsLookup(new DnsOptions { Servers = [_dns.EndPoint], Timeout = TimeSpan.FromSeconds(60) }, _measured.Dns,
             TimeProvider.System),
-        policies: null, _measured.Dns, random ?? Random.Shared);
+        policies: null, _measured.Dns, random ?? new Random(TestSeed.Get()));
 }

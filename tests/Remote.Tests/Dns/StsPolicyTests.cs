@@ -87,9 +87,7 @@ public sealed class StsPolicyTests
     [Fact]
     public void Any_input_is_refused_or_parses_and_round_trips()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { Length: > 0 } text
-            ? int.Parse(text, CultureInfo.InvariantCulture)
-            : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         var valid = 0;
         for (var run = 0; run < 5_000; run++)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Xunit;
 
 namespace MailCluster.Remote.Tests.Ldap;
@@ -7,8 +6,7 @@ internal static class Mutations
 {
     public static Random Seeded()
     {
-        var seed = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") is { Length: > 0 } text
-            ? int.Parse(text, CultureInfo.InvariantCulture) : Random.Shared.Next();
+        var seed = TestSeed.Get();
         TestContext.Current.TestOutputHelper!.WriteLine($"MAILCLUSTER_SEED={seed}");
         return new Random(seed);
     }

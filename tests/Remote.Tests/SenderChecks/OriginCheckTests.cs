@@ -173,7 +173,7 @@ public sealed class OriginCheckTests : IDisposable
     [Fact]
     public async Task Any_message_ends_in_a_report()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out var given) ? given : 8601;
+        var seed = TestSeed.Get(8601);
         var random = new Random(seed);
         string[] messages = [.. SignedMessages.ByKind.Values];
         const string octets = "\0\t\r\n \"(),.:;<=>@\\a0\u00FC";

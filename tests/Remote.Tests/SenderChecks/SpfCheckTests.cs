@@ -241,7 +241,7 @@ public sealed class SpfCheckTests
             "%{p}", "%{", "}", "/", "//", "24", ".", "example.com", "b.example.com", "192.0.2.1", "::", " ",
             " ", " ", "-",
         ];
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), out var given) ? given : 7208;
+        var seed = TestSeed.Get(7208);
         var random = new Random(seed);
         for (var run = 0; run < 3000; run++)
         {

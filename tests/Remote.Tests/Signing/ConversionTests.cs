@@ -173,7 +173,7 @@ public sealed class ConversionTests
     {
         var run = new SigningRun();
         var (converted, refused) = (0, 0);
-        for (var seed = 0; seed < 150; seed++)
+        foreach (var seed in TestSeed.Range(150, first: 0))
         {
             var random = new Random(seed);
             var message = Shapes.Message(random, out _);

@@ -51,7 +51,7 @@ public sealed class LineNormalizerTests
     [Fact]
     public async Task Every_part_decodes_to_its_original_content()
     {
-        for (var seed = 0; seed < 40; seed++)
+        foreach (var seed in TestSeed.Range(40, first: 0))
         {
             var random = new Random(seed);
             var message = From + Entity(random, depth: 0);
@@ -103,7 +103,7 @@ public sealed class LineNormalizerTests
             "Content-Type: multipart/digest; boundary=b\r\n", "Content-Type: message/rfc822\r\n",
             "Content-Transfer-Encoding: base64\r\n", "Content-Transfer-Encoding: quoted-printable\r\n",
         ];
-        for (var seed = 0; seed < 500; seed++)
+        foreach (var seed in TestSeed.Range(500, first: 0))
         {
             var random = new Random(seed);
             var message = From + string.Concat(random.GetItems(pieces, 20).Select(piece =>

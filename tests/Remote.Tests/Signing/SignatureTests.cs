@@ -49,7 +49,7 @@ public sealed class SignatureTests
     public async Task Messages_of_all_shapes_verify_as_they_come_off_the_wire()
     {
         var run = new SigningRun();
-        for (var seed = 0; seed < 200; seed++)
+        foreach (var seed in TestSeed.Range(200, first: 0))
         {
             var random = new Random(seed);
             var message = Shapes.Message(random, out var isOdd);

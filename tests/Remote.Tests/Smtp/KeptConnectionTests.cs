@@ -238,9 +238,7 @@ public sealed class KeptConnectionTests
     [Fact]
     public async Task A_host_that_closes_at_random_loses_and_doubles_nothing()
     {
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") ?? $"{Random.Shared.Next()}",
-            System.Globalization.CultureInfo.InvariantCulture);
+        var seed = TestSeed.Get();
         TestContext.Current.TestOutputHelper?.WriteLine($"MAILCLUSTER_SEED={seed}");
         var (taken, leftOpen) = (0, 0);
         await using var host = new ScriptedHost(async peer =>

@@ -80,9 +80,7 @@ public sealed class ReplyReaderTests
     [Fact]
     public void Random_bytes_never_throw_or_consume_beyond_the_input()
     {
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") ?? $"{Random.Shared.Next()}",
-            System.Globalization.CultureInfo.InvariantCulture);
+        var seed = TestSeed.Get();
         TestContext.Current.TestOutputHelper?.WriteLine($"MAILCLUSTER_SEED={seed}");
         var random = new Random(seed);
         var alphabet = "2450- .\r\n\0\u00ffx"u8.ToArray();

@@ -48,7 +48,7 @@ public sealed class NestedInputTests
     [Fact]
     public void Flattening_does_not_change_what_a_random_search_finds()
     {
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         for (var round = 0; round < 300; round++)
         {
             var (program, found) = RandomSearch(random, depth: 6);

@@ -55,7 +55,7 @@ public sealed class ExpiringMapTests
     [Fact]
     public void The_map_agrees_with_a_list_over_random_operations()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var run = 0; run < 200; run++)
         {

@@ -53,7 +53,7 @@ public sealed class QueueLevelTests
     [Fact]
     public void Random_samples_give_overload_only_after_an_interval_of_late_ones()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var run = 0; run < 2000; run++)
         {
@@ -85,7 +85,7 @@ public sealed class QueueLevelTests
     [Fact]
     public void Longer_waits_never_clear_an_overload()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var run = 0; run < 1000; run++)
         {

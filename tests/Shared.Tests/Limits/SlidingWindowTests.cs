@@ -78,7 +78,7 @@ public sealed class SlidingWindowTests
     [Fact]
     public void No_sixty_seconds_hold_more_than_the_limit_and_no_refusal_is_more_than_a_second_late()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var run = 0; run < 300; run++)
         {

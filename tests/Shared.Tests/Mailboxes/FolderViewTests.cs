@@ -10,7 +10,7 @@ public sealed class FolderViewTests
     [Fact]
     public void A_view_reflects_all_changes_and_reports_each_once()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var run = 0; run < 60; run++)
         {

@@ -12,7 +12,7 @@ public sealed class KeywordSetTests
     [Fact]
     public void Random_changes_agree_with_a_hash_set()
     {
-        var random = new Random(4711);
+        var random = new Random(TestSeed.Get(4711));
         var (set, expected) = (default(KeywordSet), new HashSet<int>());
         for (var step = 0; step < 500; step++)
         {

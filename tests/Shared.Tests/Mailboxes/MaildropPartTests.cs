@@ -14,7 +14,7 @@ public sealed class MaildropPartTests
     [InlineData(32 * 1024)]
     public void A_maildrop_round_trips_with_any_part_size(int partOctets)
     {
-        for (var seed = 1; seed <= 50; seed++)
+        foreach (var seed in TestSeed.Range(50))
         {
             var snapshot = Draw(new Random(seed));
             var read = Read(Parts(snapshot, partOctets), snapshot.Messages.Length);
@@ -50,7 +50,7 @@ public sealed class MaildropPartTests
     [Fact]
     public void A_truncated_or_modified_part_is_refused_or_read_without_crashing()
     {
-        var random = new Random(4);
+        var random = new Random(TestSeed.Get(4));
         var part = Parts(Draw(random), 32 * 1024)[0];
         for (var length = 0; length < Math.Min(part.Length, 600); length++)
         {

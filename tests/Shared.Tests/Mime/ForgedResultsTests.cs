@@ -67,7 +67,7 @@ public sealed class ForgedResultsTests
             "\\", "\t",
             "authentication-results: mx.example.net;",
         ];
-        var random = new Random(8601);
+        var random = new Random(TestSeed.Get(8601));
         for (var run = 0; run < 5000; run++)
         {
             var pieces = random.GetItems(parts, random.Next(1, 16));

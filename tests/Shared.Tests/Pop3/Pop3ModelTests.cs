@@ -12,7 +12,7 @@ public sealed class Pop3ModelTests
     [Fact]
     public void Random_sessions_agree_with_a_naive_list()
     {
-        var first = Seeds.Next() & 0xFFFFFF;
+        var first = TestSeed.Get() & 0xFFFFFF;
         for (var seed = first; seed < first + 200; seed++)
         {
             Play(seed);

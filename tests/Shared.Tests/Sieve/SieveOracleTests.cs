@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using MailCluster.Shared.Sieve;
 using Xunit;
@@ -20,8 +19,7 @@ public sealed partial class SieveOracleTests : IDisposable
     public async Task Generated_scripts_take_the_same_actions_as_in_dovecot()
     {
         Assert.SkipUnless(File.Exists(Program), "Install the package dovecot-sieve.");
-        var seed = int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEED") ?? "1", CultureInfo.InvariantCulture);
+        var seed = TestSeed.Get();
         Prepare();
         var (random, outcomes) = (new Random(seed), new HashSet<string>());
         for (var number = 0; number < Scripts; number++)

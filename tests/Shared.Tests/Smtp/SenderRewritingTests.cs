@@ -163,7 +163,7 @@ public sealed class SenderRewritingTests
     public void Any_sender_round_trips_and_tampering_is_detected()
     {
         const int senders = 2000;
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var i = 0; i < senders; i++)
         {

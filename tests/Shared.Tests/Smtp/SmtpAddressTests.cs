@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Smtp.Client;
@@ -23,9 +22,7 @@ public sealed class SmtpAddressTests
     [Fact]
     public void Whatever_local_part_is_accepted_the_clients_commands_parse_back_to_the_same_address()
     {
-        var seed = int.TryParse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEED"), CultureInfo.InvariantCulture, out var given)
-            ? given : 1;
+        var seed = TestSeed.Get();
         var (random, accepted) = (new Random(seed), 0);
         var rewriting = new SenderRewriting([new byte[] { 1 }]);
         for (var round = 0; round < 20_000; round++)

@@ -12,7 +12,7 @@ public sealed class TextTermsTests
     [Fact]
     public void The_index_never_rules_out_a_message_that_matches()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var (random, matches, ruledOut) = (new Random(seed), 0, 0);
         var view = new FolderView(FolderId.Inbox, new(1), new(1), new(1), [], []);
         for (var run = 0; run < 5000; run++)
@@ -62,7 +62,7 @@ public sealed class TextTermsTests
     [Fact]
     public void A_text_with_too_many_terms_gets_an_overflow_term()
     {
-        var random = new Random(5);
+        var random = new Random(TestSeed.Get(5));
         var book = string.Concat(Enumerable.Range(0, 40_000).Select(_ => (char)random.Next(0x4E00, 0x9FFF)));
         Assert.InRange(TextTerms.Of([book[..TextTerms.Most]]).Length, TextTerms.Most - 200, TextTerms.Most);
         Assert.Equal([TextTerms.TooMany], TextTerms.Of([book]));

@@ -46,7 +46,7 @@ public sealed class TraceBlockTests
     [Fact]
     public void Invalid_bytes_end_the_reading()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var round = 0; round < 2000; round++)
         {

@@ -82,7 +82,7 @@ public sealed class DotStuffingTests
     [Fact]
     public void Wire_octets_of_long_random_bodies_are_those_that_are_sent()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var round = 0; round < 200; round++)
         {

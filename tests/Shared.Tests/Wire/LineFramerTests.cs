@@ -65,7 +65,7 @@ public sealed class LineFramerTests
     [Fact]
     public void Random_bytes_are_framed_identically_in_random_splits()
     {
-        var seed = Seeds.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var round = 0; round < 500; round++)
         {

@@ -40,10 +40,8 @@ public sealed class LimitsFaultTests
 
     private static void Check(bool admitsUnasked)
     {
-        var alone = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var (first, last) = alone is null ? (1, Seeds) : (int.Parse(alone, null), int.Parse(alone, null));
         var (admitted, refused, unasked) = (0, 0, 0);
-        for (var seed = first; seed <= last; seed++)
+        foreach (var seed in TestSeed.Range(Seeds))
         {
             using var history = new LimitsHistory(seed, admitsUnasked, null);
             try
@@ -61,7 +59,7 @@ public sealed class LimitsFaultTests
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine($"{admitted} admitted, {refused} refused, {unasked} unasked");
-        Assert.True(alone is not null || (admitted > 100 * Seeds && refused > 100 * Seeds));
+        Assert.True(TestSeed.IsSingle || (admitted > 100 * Seeds && refused > 100 * Seeds));
         Assert.Equal(admitsUnasked, unasked > 0);
     }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using MailCluster.Actors.Outbound;
@@ -189,8 +188,7 @@ public sealed class DeliveryReportTests
     public void Untrusted_text_cannot_inject_a_field_or_a_part()
     {
         const string evil = "x\r\n\r\nAction: delivered\r\n--b\r\nBcc: all@example.test\u2028\u0085\u202Ey\0";
-        var given = Environment.GetEnvironmentVariable("MAILCLUSTER_SEED");
-        var seed = given is { Length: > 0 } ? int.Parse(given, CultureInfo.InvariantCulture) : Random.Shared.Next();
+        var seed = TestSeed.Get();
         var random = new Random(seed);
         for (var i = 0; i < 200; i++)
         {
