@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Globalization;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Shared;
 
 namespace MailCluster.Admin.DnsRecords;
 
@@ -51,17 +50,9 @@ internal sealed class MxOperations(CallerDirectory lookup, MxMonitor monitor)
             return denied;
         }
 
-        var isSuspended = new Dictionary<DomainId, bool>();
-        foreach (var name in names)
-        {
-            if (await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain)
-            {
-                isSuspended[domain.Id] = domain.IsTenantSuspended;
-            }
-        }
-
-        var stored = await monitor.States.FindAsync(isSuspended.Keys, cancellationToken);
+        var stored =
+            (await monitor.States.FindAsync(names, cancellationToken)).RemoveAll(row => !caller.Manages(row.Tenant));
         return (await monitor.CheckAsync(stored, MxMonitor.ListTimeout, cancellationToken))
-            .ToDictionary(static row => row.Name, row => isSuspended[row.Domain] ? "suspended" : row.State);
+            .ToDictionary(static row => row.Name, static row => row.IsTenantSuspended ? "suspended" : row.State);
     }
 }

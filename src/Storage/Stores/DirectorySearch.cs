@@ -104,7 +104,10 @@ internal sealed class DirectorySearch(ISqlEngine engine)
         SearchFilter filter, CancellationToken cancellationToken)
     {
         var query = new Query();
-        query.Where("NOT EXISTS (SELECT 1 FROM account a WHERE a.domain = x.domain AND a.folded = x.folded)");
+
+        // For NOT EXISTS, PostgreSQL expects so few rows that it reads and sorts all aliases. It expects a third to
+        // pass this form, and stops when the page is full.
+        query.Where("(SELECT count(*) FROM account a WHERE a.domain = x.domain AND a.folded = x.folded) < 1");
         var sql = $"SELECT l.local_part, p.name, g.target FROM ({Addresses(query, "alias", filter)}) p "
             + "JOIN alias l ON l.domain = p.domain AND l.folded = p.folded "
             + "JOIN alias_target g ON g.domain = p.domain AND g.folded = p.folded "

@@ -4,13 +4,19 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores;
 
 /// <param name="State">right, missing, different or unknown. Null if the domain has not been checked.</param>
-internal sealed record MxState(DomainId Domain, string Name, string? State = null, DateTimeOffset Checked = default);
+internal sealed record MxState(DomainId Domain, string Name, string? State = null, DateTimeOffset Checked = default)
+{
+    public TenantId Tenant { get; init; }
+
+    public bool IsTenantSuspended { get; init; }
+}
 
 /// <summary>Remembers whether each domain's MX records lead to this host, so that lists need not ask DNS.</summary>
 internal sealed class MxStateStore(ISqlEngine engine)
 {
     private const string Select =
-        "SELECT d.id, d.name, m.state, coalesce(m.checked, 0) FROM domain d "
+        "SELECT d.id, d.name, m.state, coalesce(m.checked, 0), d.tenant, "
+        + "(SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = d.tenant) FROM domain d "
         + "LEFT JOIN domain_mx m ON m.domain = d.id AND m.name = d.name ";
 
     private const string Set =
@@ -18,8 +24,8 @@ internal sealed class MxStateStore(ISqlEngine engine)
         + "ON CONFLICT (domain) DO UPDATE SET name = excluded.name, state = excluded.state, checked = excluded.checked";
 
     public ValueTask<ImmutableArray<MxState>> FindAsync(
-        IEnumerable<DomainId> domains, CancellationToken cancellationToken) =>
-        ReadAsync("WHERE d.id = ANY ($1)", [domains.Select(static id => id.Value).ToArray()], cancellationToken);
+        IEnumerable<string> names, CancellationToken cancellationToken) =>
+        ReadAsync("WHERE d.folded = ANY ($1)", [names.Select(Folded.Domain).ToArray()], cancellationToken);
 
     /// <summary>Lists domains by descending id, which is newest first.</summary>
     /// <param name="tenant">Null for all tenants.</param>
@@ -49,7 +55,11 @@ internal sealed class MxStateStore(ISqlEngine engine)
         string condition, object[] values, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
             Select + condition,
-            static row => new MxState(new(row.Number(0)), row.Text(1), row.IsNull(2) ? null : row.Text(2), row.Time(3)),
+            static row => new MxState(new(row.Number(0)), row.Text(1), row.TextOrNull(2), row.Time(3))
+            {
+                Tenant = new(row.Number(4)),
+                IsTenantSuspended = row.Number(5) != 0,
+            },
             values),
         cancellationToken);
 }
