@@ -167,7 +167,8 @@ internal sealed class DirectorySync(
             var plan = await Task.Factory.StartNew(
                 () => new SyncPlan(contents, tenant, settings.KeepLocalUsers, request.Relink, request.Divert),
                 cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            var references = ReferenceView.Of(await store.FindReferencesAsync(tenant, plan.Steps, cancellationToken));
+            var found = await store.FindReferencesAsync(tenant, plan.Steps, cancellationToken);
+            var (references, steps) = (ReferenceView.Of(found), DirectorySyncStore.WithHolders(plan.Steps, found));
             var stop = plan.ReasonToStop(settings.SuspendLimit, request.Confirm);
             report = report with
             {
@@ -177,7 +178,7 @@ internal sealed class DirectorySync(
                 Warnings = [.. contents.Warnings.ToLines(), .. ReferenceView.NotesOf(references)],
             };
             report = stop is not null || request.DryRun ? report.With(plan.Steps)
-                : await WriteAsync(caller, claim, plan, written, cancellationToken) ? report.With(written)
+                : await WriteAsync(caller, claim, steps, written, cancellationToken) ? report.With(written)
                 : Failed(Interrupted);
         }
         catch (Exception e) when (e is not OperationCanceledException || !_stop.IsCancellationRequested)
@@ -204,9 +205,10 @@ internal sealed class DirectorySync(
 
     /// <returns>False if the claim has ended.</returns>
     private async Task<bool> WriteAsync(
-        Caller caller, SyncClaim claim, SyncPlan plan, List<SyncStep> written, CancellationToken cancellationToken)
+        Caller caller, SyncClaim claim, IEnumerable<SyncStep> plan, List<SyncStep> written,
+        CancellationToken cancellationToken)
     {
-        foreach (var batch in DirectorySyncStore.Batches(plan.Steps))
+        foreach (var batch in DirectorySyncStore.Batches(plan))
         {
             using var audit = caller.Audit("directory.sync", claim.Directory.Tenant, claim.Directory.TenantName);
             if (await store.WriteAsync(claim, batch, steps => Audit(audit, steps), cancellationToken) is not { } done)

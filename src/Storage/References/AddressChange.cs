@@ -39,6 +39,12 @@ internal sealed record AddressChange(ChangeKind Kind, DomainRecord Domain)
     /// </summary>
     public bool IsBySync { get; init; }
 
+    /// <summary>
+    /// For one batch of a mass rename, the users whose scripts and lists name its addresses. If this is null, the rows
+    /// of all the tenant's users are searched.
+    /// </summary>
+    public long[]? Holders { get; init; }
+
     public bool IsRename => Kind == ChangeKind.Rename;
 
     public bool IsMove => Kind == ChangeKind.Move;

@@ -23,14 +23,20 @@ internal sealed class AddressScan
     /// <summary>For a move, the ASCII names of the domains that stay with the old tenant.</summary>
     private HashSet<string> _staying = [];
 
+    /// <summary>The user whose row <see cref="ListOfUsersAsync"/> is reading, or 0.</summary>
+    private long _holder;
+
     private AddressScan(ISqlSession session, AddressChange change, RuleRewriter? rules) =>
         (Session, Change, Rules) = (session, change, rules);
 
-    public ISqlSession Session { get; }
+    public ISqlSession Session { get; set; }
 
     public AddressChange Change { get; }
 
     public RuleRewriter? Rules { get; }
+
+    /// <summary>The folded local parts of the change that were found in the rows of users, with those users.</summary>
+    public HashSet<(string Name, long Holder)> Mentions { get; } = [];
 
     public long Tenant => Change.Domain.Tenant.Value;
 
@@ -46,15 +52,7 @@ internal sealed class AddressScan
         var scan = new AddressScan(session, change, rules);
         if (change.LocalParts is { } names)
         {
-            // "," is the character after "+".
-            const string Tagged = "WHERE domain = $1 AND folded > $2 AND folded < $3 AND folded LIKE '%+%'";
-            var (from, to) = names.Count == 1 ? (names.Keys.First(), names.Keys.First() + ",") : ("", "\U0010FFFD");
-            scan._taken =
-            [
-                .. await scan.TextsAsync(
-                    $"SELECT folded FROM account {Tagged} UNION ALL SELECT folded FROM alias {Tagged}", scan.Domain,
-                    from, to).ConfigureAwait(false),
-            ];
+            scan._taken = [.. await scan.TaggedAsync(names.Keys).ConfigureAwait(false)];
         }
         else if (change.IsMove)
         {
@@ -87,12 +85,24 @@ internal sealed class AddressScan
         }
 
         var given = address[..Math.Max(at, 0)];
-        return names.TryGetValue(Folded.LocalPart(given), out var localPart) ? $"{localPart}@{Change.NewName}"
-            : given.IndexOf('+', StringComparison.Ordinal) is > 0 and var plus
-            && names.TryGetValue(Folded.LocalPart(given[..plus]), out localPart)
-            && !_taken.Contains(Folded.LocalPart(given))
-                ? $"{localPart}{given[plus..]}@{Change.NewName}"
-                : null;
+        var (name, tag) = (Folded.LocalPart(given), "");
+        if (!names.ContainsKey(name) && !_taken.Contains(name)
+            && given.IndexOf('+', StringComparison.Ordinal) is > 0 and var plus)
+        {
+            (name, tag) = (Folded.LocalPart(given[..plus]), given[plus..]);
+        }
+
+        if (!names.TryGetValue(name, out var localPart))
+        {
+            return null;
+        }
+
+        if (_holder != 0)
+        {
+            _ = Mentions.Add((name, _holder));
+        }
+
+        return $"{localPart}{tag}@{Change.NewName}";
     }
 
     public bool Affects(string? address) => address is not null && Map(address) is not null;
@@ -127,19 +137,52 @@ internal sealed class AddressScan
 
     /// <summary>
     /// Reads the rows "x" of the tenant's users, including removed ones and those of an unfinished move. The holder
-    /// and the user's id come before the columns. CROSS JOIN makes SQLite start at the tenant's accounts.
+    /// and the user's id come before the columns.
     /// </summary>
     /// <param name="address">The column that holds one address, or null to read all rows.</param>
     /// <param name="read">Returns null to skip a row, so that only the matches stay in memory.</param>
     public async ValueTask<List<T>> ListOfUsersAsync<T>(
         string table, string owner, string columns, string? address, Func<ISqlRow, T?> read)
-        where T : class =>
-    [
-        .. (await Session.ListAsync(
-            $"SELECT {Holder}, a.id, {columns} FROM account a CROSS JOIN {table} x WHERE x.{owner} = a.id "
-            + $"AND {(address is null ? "$2 <> ''" : MayMatch(address))} AND (a.tenant IN ($1, $3) OR a.domain = $4)",
-            read, Tenant, Pattern, -Tenant, Change.IsMove ? Domain : 0L).ConfigureAwait(false)).OfType<T>(),
-    ];
+        where T : class
+    {
+        // CROSS JOIN makes SQLite start at the first table.
+        var isTableFirst = Change.Holders is not null || await IsSmallerThanTenantAsync(table).ConfigureAwait(false);
+        var tables = isTableFirst ? $"{table} x CROSS JOIN account a" : $"account a CROSS JOIN {table} x";
+        object[] values = [Tenant, Pattern, -Tenant, Change.IsMove ? Domain : 0L];
+        var rows = await Session.ListAsync(
+            $"SELECT {Holder}, a.id, {columns} FROM {tables} WHERE x.{owner} = a.id "
+            + $"AND {(address is null ? "$2 <> ''" : MayMatch(address))} AND (a.tenant IN ($1, $3) OR a.domain = $4)"
+            + (Change.Holders is null ? "" : $" AND x.{owner} = ANY ($5)"),
+            row =>
+            {
+                _holder = row.Number(1);
+                return read(row);
+            },
+            Change.Holders is null ? values : [.. values, Change.Holders]).ConfigureAwait(false);
+        _holder = 0;
+        return [.. rows.OfType<T>()];
+    }
+
+    /// <summary>Returns whether the table has fewer rows than the tenant has users. It counts no further.</summary>
+    private async ValueTask<bool> IsSmallerThanTenantAsync(string table)
+    {
+        const string Users =
+            "(SELECT CAST(abs(coalesce(sum(users), 0)) AS bigint) FROM usage_total WHERE month = 0 AND scope = $1)";
+        return await Session.NumberAsync(
+            $"SELECT {Users} - count(*) FROM (SELECT 1 FROM {table} LIMIT {Users}) x", -Tenant)
+            .ConfigureAwait(false) > 0;
+    }
+
+    /// <summary>Lists the users and aliases of the domain that are one of these names with a tag.</summary>
+    private ValueTask<ImmutableArray<string>> TaggedAsync(IEnumerable<string> names)
+    {
+        // "," is the character after "+". Each name is one range of the index.
+        return TextsAsync(
+            $"WITH n (name) AS (SELECT unnest($2)) {Of("account")} UNION ALL {Of("alias")}", Domain, names.ToArray());
+
+        static string Of(string table) => $"SELECT x.folded FROM n CROSS JOIN {table} x WHERE x.domain = $1 "
+            + "AND x.folded >= n.name || '+' AND x.folded < n.name || ',' AND x.folded LIKE '%+%'";
+    }
 
     private static string DomainOf(string address) => DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]);
 }

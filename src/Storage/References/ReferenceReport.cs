@@ -28,6 +28,9 @@ internal sealed class ReferenceReport(bool isForHost)
     /// <summary>The outbound queue entries that follow.</summary>
     public int Queued { get; set; }
 
+    /// <summary>The <see cref="AddressScan.Mentions"/> of all changes.</summary>
+    public HashSet<(long Domain, string Name, long Holder)> Mentions { get; } = [];
+
     /// <summary>The kinds that need attention come first, and among them those that misdirect mail.</summary>
     public IEnumerable<(ReferenceKind Kind, List<string> Names, int Count)> Groups => _groups
         .OrderBy(static group => group.Key.Follows)

@@ -27,18 +27,21 @@ internal sealed class ReferenceStore(ISqlEngine engine, RuleRewriter? rules = nu
         AddressChange change, ReferenceReport report, CancellationToken cancellationToken)
     {
         // Each feature gets a read of its own, so that a large tenant does not hold a connection for long.
+        var scan = await engine.ReadAsync(session => AddressScan.StartAsync(session, change, rules), cancellationToken)
+            .ConfigureAwait(false);
         foreach (var use in Uses)
         {
             _ = await engine.ReadAsync(
                 async session =>
                 {
-                    var scan = await AddressScan.StartAsync(session, change, rules).ConfigureAwait(false);
+                    scan.Session = session;
                     await use.Find(scan, report).ConfigureAwait(false);
                     return report;
                 },
                 cancellationToken).ConfigureAwait(false);
         }
 
+        report.Mentions.UnionWith(scan.Mentions.Select(one => (scan.Domain, one.Name, one.Holder)));
         return report;
     }
 

@@ -71,6 +71,7 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
     /// <summary>Rewrites a statement of <see cref="ISqlSession"/> for SQLite, where $1 would be a name.</summary>
     public static string Translate(string sql) => ParameterMark().Replace(
         AnyOfArray().Replace(sql, "IN (SELECT value FROM json_each($1))")
+            .Replace("AS (SELECT unnest(", "AS (SELECT value FROM json_each(", StringComparison.Ordinal)
             .Replace(" SKIP LOCKED", "", StringComparison.Ordinal)
             .Replace(" FOR UPDATE", "", StringComparison.Ordinal),
         "?");

@@ -176,12 +176,27 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         return report;
     }
 
+    /// <summary>
+    /// Gives the steps of a mass rename the holders that <see cref="FindReferencesAsync"/> has found, because a search
+    /// of the tenant in each batch would be quadratic. A few renames search again in their own transaction.
+    /// </summary>
+    public static IEnumerable<SyncStep> WithHolders(IReadOnlyList<SyncStep> steps, ReferenceReport report)
+    {
+        const int FewRenames = 20;
+        var holders = report.Mentions.ToLookup(static one => (one.Domain, one.Name), static one => one.Holder);
+        return steps.Count(static step => step.Action == SyncAction.Rename) <= FewRenames ? steps
+            : steps.Select(step => step is { Action: SyncAction.Rename, User.Address: var old }
+                ? step with { Holders = [.. holders[(old.Domain.Id.Value, old.Name)]] } : step);
+    }
+
     private static AddressChange ChangeOf(DomainRecord from, DomainRecord to, IEnumerable<SyncStep> renames) =>
         AddressChange.Rename(from, to.Name, keepsAlias: false) with
         {
             LocalParts =
                 renames.ToDictionary(static one => one.User!.Address.Name, static one => one.Address.LocalPart),
             IsBySync = true,
+            Holders = renames.Any(static one => one.Holders is null) ? null
+                : [.. renames.SelectMany(static one => one.Holders!).Distinct()],
         };
 
     private static string[] NamesOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.Address.Name)];

@@ -25,7 +25,8 @@ internal readonly record struct SqlColumn(string Name, Array Values);
 /// Parameters are $1, $2 and so on. A value is a long, int, bool, string, byte[] or null. Sums must be cast to bigint.
 /// Two PostgreSQL forms are translated for SQLite: <c>= ANY ($1)</c>, which takes a long[] or a string[], and
 /// <c>FOR UPDATE [SKIP LOCKED]</c>, which SQLite does not need because it has a single writer. To filter many rows by a
-/// large array, write <c>= ANY (SELECT unnest($1))</c>, for which PostgreSQL builds a hash table.
+/// large array, write <c>= ANY (SELECT unnest($1))</c>, for which PostgreSQL builds a hash table. To join an
+/// array, write <c>WITH n (name) AS (SELECT unnest($1))</c>.
 /// </remarks>
 internal interface ISqlSession
 {

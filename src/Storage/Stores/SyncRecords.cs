@@ -72,6 +72,9 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
     /// <summary>The existing user, as read before the sync.</summary>
     public StoredUser? User { get; init; }
 
+    /// <summary>For Rename: the users whose scripts and lists name the old address. Null if unknown.</summary>
+    public long[]? Holders { get; init; }
+
     /// <summary>The id of the directory entry, for Add and Link.</summary>
     public string? Key { get; init; }
 

@@ -176,6 +176,35 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
             (await sending.ListGrantsAsync(alice, Token)).Select(grant => grant.Address));
     }
 
+    [Fact]
+    public async Task Each_batch_of_a_mass_rename_reads_only_the_users_who_name_its_addresses()
+    {
+        var claim = await StartAsync();
+        await WriteAsync(claim, [.. Enumerable.Range(10, 30).Select(n => Add($"old{n}")), Add("old12+own")]);
+        var (alice, last) = ((await FindAsync("alice"))!.Id, (await FindAsync("old39"))!.Id);
+        using var sending = new SendingStore(Sql);
+        await sending.AddGrantAsync(last, new("old10@example.test", false), Token);
+        await sending.AddGrantAsync(alice, new("old11+shop@example.test", false), Token);
+        await sending.AddGrantAsync(alice, new("old12+own@example.test", false), Token);
+        var tenant = await Syncs.ReadAsync(Tenant, Token);
+        SyncStep[] plan = [.. Enumerable.Range(10, 30).Select(n => new SyncStep(SyncAction.Rename, At($"new{n}"))
+        {
+            User = tenant.Users.Single(user => user.Address.Name == $"old{n}"),
+        })];
+
+        var steps = DirectorySyncStore.WithHolders(plan, await Syncs.FindReferencesAsync(tenant, plan, Token)).ToList();
+        foreach (var batch in steps.Chunk(10).Reverse())
+        {
+            await WriteAsync(claim, batch);
+        }
+
+        Assert.Equal([last.Value, alice.Value], steps.SelectMany(step => step.Holders!));
+        Assert.Equal("new10@example.test", (await sending.ListGrantsAsync(last, Token)).Single().Address);
+        Assert.Equal(
+            ["new11+shop@example.test", "old12+own@example.test"],
+            (await sending.ListGrantsAsync(alice, Token)).Select(grant => grant.Address));
+    }
+
     private async Task<SyncClaim> StartAsync()
     {
         _ = await Store.AddUserAsync();
