@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using Xunit;
 

@@ -4,8 +4,8 @@ using MailCluster.Remote.Signing;
 namespace MailCluster.NodeHost;
 
 /// <summary>
-/// Supplies RSA keys of 2,048 bits in turn, because generating one takes a tenth of a second or more. They are generated
-/// on first use, and kept beside the test program. Any <see cref="Count"/> successive keys differ.
+/// Supplies RSA keys of 2,048 bits in turn, because generating one takes a tenth of a second or more. They are
+/// generated on first use, and kept beside the test program. Any <see cref="Count"/> successive keys differ.
 /// </summary>
 public static class ReadyRsaKeys
 {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Tidy.Tests;
 
-/// <summary>Tests tests/Harness. The planted tests are explicit, so they run only in the process started here.</summary>
+/// <summary>Tests tests/Harness. The planted tests are explicit, and run only in the process started here.</summary>
 public sealed class HarnessTests
 {
     [Fact]

@@ -149,7 +149,7 @@ public sealed class QuotaTests
             }
         }
 
-        Assert.True(notices > last - first, "Hardly anything was warned of.");
+        Assert.True(notices >= TestSeed.Range(Seeds).Count(), "Hardly anything was warned of.");
     }
 
     [Theory]
