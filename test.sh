@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests need, builds, runs the tests and ends with "N passed, N failed".
 #
-#   ./test.sh [--full | --group GROUP... | --only PROJECT...] [--filter TEXT] [--no-build] [--write-docs]
+#   ./test.sh [--full | --group GROUP... | --only PROJECT...] [--filter TEXT] [--new-seeds [N]] [--no-build]
 #   ./test.sh --seeds N [--from S] | --seed S [--trace]
 #
 # Without options it runs the quick tier: unit tests, single-node integration tests, one kill -9 test and one
@@ -15,9 +15,11 @@
 #   --fuzz-seconds N    fuzz each target for N seconds (default 1, and 3 in the group "fuzz")
 #   --seeds N           run only the cluster simulation, with N seeds (starting at S, or at 1)
 #   --seed S            repeat one run of the simulation; --trace prints every event
+#   --new-seeds [N]     draw new seeds for all random tests and print their number; with N, repeat such a run
 #   --no-build          use what is already built; the analyzers do not run then
 #   --write-docs        rewrite the generated documents instead of comparing them
 #
+# A test fails if it takes longer than 300 seconds, or than MAILCLUSTER_TEST_LIMIT.
 # As root, missing mail clients and servers are installed, and a skipped test counts as failed.
 # Otherwise the command to install them is printed, and the tests that need them are skipped.
 set -uo pipefail
@@ -27,11 +29,10 @@ source ./build-settings.sh
 
 projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Calendars.Tests Frontend.Tests Deployment)
-# Each of these lists runs in one process, so that classes of different groups can run side by side.
-feature_groups=(crashes imports browsers console certificates directories filters sieve policy sending calendars
-  objects tls sharing sso)
-cluster_groups=(cluster failover)
-integration_groups=(operations "${feature_groups[@]}" load "${cluster_groups[@]}" upgrades packages)
+# These groups share their processes with "quick", so that classes of different groups can run side by side.
+joined_groups=(operations crashes imports browsers console certificates directories filters sieve policy sending
+  calendars objects tls sharing sso cluster failover)
+integration_groups=("${joined_groups[@]}" load upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
@@ -56,6 +57,9 @@ while [ $# -gt 0 ]; do
       [[ ${2:-} =~ ^[0-9]+$ ]] || refuse "--fuzz-seconds needs a number, not '${2:-}'"
       export FUZZ_SECONDS=$2; shift ;;
     --seeds | --seed | --from) seeds+=("$1" "${2:?$1 needs a number}"); shift ;;
+    --new-seeds)
+      export MAILCLUSTER_SEED_OFFSET=$((10000 + RANDOM * 30))
+      if [[ ${2:-} =~ ^[1-9][0-9]{0,5}$ ]]; then MAILCLUSTER_SEED_OFFSET=$2; shift; fi ;;
     --trace) seeds+=("$1") ;;
     --no-build) build= ;;
     --write-docs) export MAILCLUSTER_WRITE_DOCS=1 ;;
@@ -85,26 +89,34 @@ selected() {
   done | paste -sd+
 }
 
-# Only the integration tests start the program often enough to gain from compiling it ahead of time.
+show_projects() { sed -u -e '/Restored \|Determining projects\|up-to-date for restore/d' -e 's/^ *\(.*\) -> .*/   \1/'; }
+
+# Only the slow integration groups start the program often enough to gain from compiling it ahead of time.
 # The analyzers are part of the build, and count as one test.
 build_tests() {
-  local target=MailCluster.sln options=()
-  [ -n "$(selected quick "${integration_groups[@]}")" ] || options=(-p:PublishReadyToRun=false)
+  local target=MailCluster.sln options=(-v m -tl:off -clp:NoSummary)
+  [ -n "$(selected "${integration_groups[@]}")" ] || options+=(-p:PublishReadyToRun=false)
   if [ ${#suites[@]} -eq 1 ]; then
     if [ "${suites[0]}" = Lint ]; then return 0; fi
     if contains "${suites[0]}" "${projects[@]}"; then target=tests/${suites[0]}; fi
   fi
   echo "== build"
   if contains Analyzers "${suites[@]}" && [ -z "${FILTER:-}" ]; then
-    compile build "$target" -v q "${options[@]}" && passed=1
+    compile build "$target" "${options[@]}" | show_projects && passed=1
   else
-    build_without_analyzers "$target" -v q "${options[@]}"
+    build_without_analyzers "$target" "${options[@]}" | show_projects
   fi
 }
 
+show_seeds() {
+  [ -z "${MAILCLUSTER_SEED_OFFSET:-}" ] || echo "== repeat these seeds with --new-seeds $MAILCLUSTER_SEED_OFFSET"
+}
+
+show_seeds
 mkdir -p TestResults
 passed=0 failed=0 skipped=0
 finish() {
+  show_seeds
   [ "$skipped" -eq 0 ] || echo "$skipped skipped"
   [ $((passed + failed)) -gt 0 ] || failed=1 # a run without tests has shown nothing
   echo "$passed passed, $failed failed"
@@ -116,7 +128,7 @@ finish() {
 # compiler server, because a second one would spend a minute on compiling the compiler again.
 lower_priority() {
   renice -n "$1" -p "$BASHPID" >/dev/null
-  export TIME_LIMIT=4800
+  export TIME_LIMIT=4800 MAILCLUSTER_TEST_LIMIT=${MAILCLUSTER_TEST_LIMIT:-1200}
 }
 
 # prepare GROUP COMMAND: builds the programs that GROUP tests, if this run includes it, and then creates GROUP.built.
@@ -142,15 +154,17 @@ wait "$installing"
 sync -f . # otherwise the build's output is written to the disk while the first tests wait for it
 tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 
-# A run is one suite, or several groups joined by "+". The background runs depend on no timer, so they get the CPU time
-# that the others leave idle.
-read -ra background <<<"$(selected Lint Tidy.Tests Shared.Tests | tr + ' ') $(selected Simulation seeds)"
+# The long simulation depends on no timer, so it runs beside the queue at a lower priority.
+background=() simulation=$(selected Simulation)
+if contains seeds "${suites[@]}"; then background=("$(selected Simulation seeds)") simulation=; fi
 
-# With this order, two runs are unlikely to test clusters at the same time, and short runs come last. "packages" comes
-# early, because it builds a checkout, and the compiler server exits after ten idle minutes.
-read -ra queue <<<"$(selected Frontend.Tests Actors.Tests packages | tr + ' ') $(selected quick operations) \
-  $(selected "${cluster_groups[@]}") $(selected "${feature_groups[@]}") $(selected upgrades object-store kubernetes \
-  fuzz Shared.Fuzz Deployment ActorKit.Tests Remote.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
+# "alone" are the classes of the joined groups that run one at a time, so they start first. "parallel" are the others.
+# "packages" comes early, because it builds a checkout, and the compiler server exits after ten idle minutes.
+JOINED_GROUPS=$(selected quick "${joined_groups[@]}")
+export JOINED_GROUPS
+read -ra queue <<<"${JOINED_GROUPS:+alone} $(selected Frontend.Tests packages Actors.Tests | tr + ' ') \
+  ${JOINED_GROUPS:+parallel} $simulation $(selected object-store kubernetes Shared.Tests fuzz Shared.Fuzz upgrades \
+  Deployment ActorKit.Tests Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
 read -ra last <<<"$(selected load)"
 runs=("${background[@]}" "${queue[@]}" "${last[@]}")
 for name in "${runs[@]}"; do
@@ -185,7 +199,7 @@ work() {
 }
 
 # Many tests run one at a time and often wait, so two workers share the queue. The group "load" needs both cores.
-{ lower_priority 19; run "${background[@]}"; } >TestResults/untimed.log 2>&1 &
+{ lower_priority 5; run "${background[@]}"; } >TestResults/untimed.log 2>&1 &
 untimed_job=$!
 work &
 worker_job=$!
@@ -193,8 +207,8 @@ work
 wait "$worker_job" || failed=$((failed + 1))
 wait_for "$old_job" upgrades
 wait_for "$packages_job" packages
-run "${last[@]}"
 wait_for "$untimed_job" untimed
+run "${last[@]}"
 
 echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
 for name in "${runs[@]}"; do cat "TestResults/$name.seconds"; done | sort -rn | head -n 15

@@ -2,7 +2,8 @@
 # Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
 # Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, the seconds of each class to TestResults/SUITE.seconds,
 # and the name and message of each failed test to TestResults/SUITE.failures.
-# SUITE can be several groups of tests/Integration, joined by "+", or "Simulation+seeds".
+# SUITE can also be "Simulation+seeds", or "alone" or "parallel" for that part of the integration groups in
+# JOINED_GROUPS, which are separated by "+".
 #
 #   [FILTER=TEXT] [FUZZ_SECONDS=N] [TIME_LIMIT=SECONDS] tests/run-suite.sh SUITE
 set -uo pipefail
@@ -10,8 +11,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
 suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
-time_limit=${TIME_LIMIT:-2400} # seconds after which a suite that hangs is stopped and counted as failed
-[[ $suite != *+* ]] || time_limit=${TIME_LIMIT:-3600}
+time_limit=${TIME_LIMIT:-2400} # for a process that hangs as a whole; tests/Harness limits each test
+groups=$suite
+export MAILCLUSTER_SUITE=$suite
+if [[ $suite == alone || $suite == parallel ]]; then
+  groups=$JOINED_GROUPS time_limit=${TIME_LIMIT:-4200}
+  export MAILCLUSTER_PART=$suite
+fi
 passed=0 failed=0 skipped=0
 : >"$results.seconds"
 : >"$results.failures"
@@ -83,7 +89,7 @@ run_xunit() {
   failed=$(($(sum "$xml" assembly failed) + $(sum "$xml" assembly errors)))
   if [ "$failed" -eq 0 ]; then
     if [ $((passed + skipped)) -eq 0 ]; then
-      [ -n "$filter" ] || failed=1 # without a filter, an empty suite is a mistake
+      [ -n "$filter${MAILCLUSTER_PART:-}" ] || failed=1 # otherwise, an empty suite is a mistake
     elif [ $code -ne 0 ]; then
       failed=1
     fi
@@ -92,13 +98,15 @@ run_xunit() {
   failures "$xml" >>"$results.failures"
 }
 
-# Akka's TestKit needs xunit 2, whose test projects are not programs.
+# Akka's TestKit needs xunit 2, whose test projects are not programs. A test that hangs ends this suite.
 run_xunit2() {
   local trx=$results.trx code=0 arguments=()
   rm -f "$trx"
   [ -z "$filter" ] || arguments=(--filter "FullyQualifiedName~$filter")
   timeout -k 10 "$time_limit" dotnet test "tests/$suite" -c Release --no-build --logger "trx;LogFileName=$trx" \
-    "${arguments[@]}" || code=$?
+    --blame-hang-timeout "${MAILCLUSTER_TEST_LIMIT:-300}s" --blame-hang-dump-type none --results-directory "$results" \
+    "${arguments[@]}" 2>&1 | tee "$results.txt" || code=$?
+  grep -A 3 'running when the crash occurred' "$results.txt" >>"$results.failures"
   passed=$(sum "$trx" Counters passed) failed=$(sum "$trx" Counters failed) skipped=$(sum "$trx" Counters notExecuted)
   [ $code -eq 0 ] || [ "$failed" -gt 0 ] || failed=1
   sed -n 's/.*<UnitTestResult .*testName="\([^"]*\)".*outcome="Failed".*/\1/p' "$trx" >>"$results.failures"
@@ -107,7 +115,8 @@ run_xunit2() {
 # Each fuzz target counts as one test.
 run_fuzz() {
   local program=tests/Shared.Fuzz/bin/Release/net10.0/MailCluster.Shared.Fuzz log=$results.txt code=0
-  timeout -k 10 $(($1 * 40 + 120)) "$program" --seconds "$1" 2>&1 | tee "$log" || code=$?
+  local seed=${MAILCLUSTER_SEED:-$((1 + ${MAILCLUSTER_SEED_OFFSET:-0}))}
+  timeout -k 10 $(($1 * 40 + 120)) "$program" --seconds "$1" --seed "$seed" 2>&1 | tee "$log" || code=$?
   passed=$(grep -c ', no finding$' "$log") failed=$(grep -c ': finding at ' "$log")
   if [ "$failed" -eq 0 ] && { [ $code -ne 0 ] || [ "$passed" -eq 0 ]; }; then
     echo "Shared.Fuzz exited with code $code."
@@ -125,14 +134,12 @@ run_lint() {
   fi
 }
 
-# run_groups [ARGUMENT]...
 run_groups() {
-  local group arguments=("$@")
-  for group in ${suite//+/ }; do arguments+=(-trait "Group=$group"); done
-  # A checkout without history cannot build the released versions; build-old.sh has reported that.
-  [ -x artifacts/0.3.0/mailcluster ] || arguments+=(-class- '*.UpgradeTests')
-  [ -x artifacts/0.4.0/mailcluster ] || arguments+=(-class- '*.FullStopUpgradeTests' -class- '*.ObjectMigrationTests')
-  [ -x artifacts/0.6.0/mailcluster ] || arguments+=(-class- '*.RollingUpgradeTests')
+  local group arguments=()
+  for group in ${groups//+/ }; do arguments+=(-trait "Group=$group"); done
+  [[ $groups == *crashes* ]] || arguments+=(-trait- Group=crashes) # quick classes may have slow crash tests
+  # A checkout without history cannot build the previous release; build-old.sh has reported that.
+  [ -x artifacts/0.7.0/mailcluster ] || arguments+=(-class- '*.RollingUpgradeTests' -class- '*.ObjectMigrationTests')
   run_xunit Integration "${arguments[@]}"
 }
 
@@ -149,14 +156,13 @@ case $suite in
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
-  quick | operations | quick+operations) run_groups -trait- Group=crashes ;; # these classes may have slow crash tests
   *) run_groups ;;
 esac
 
 # A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
 # micromamba the Kubernetes tools and Garage.
 can_install() {
-  case $suite in
+  case $groups in
     kubernetes) command -v micromamba >/dev/null ;;
     *object* | *upgrades*) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
     *) [ "$(id -u)" = 0 ] ;;

@@ -105,9 +105,9 @@ public sealed class StoredDataTests
         Assert.Equal(Exported(Expected(version, "sealed")), Exported(Read(node, withFolders: true)));
         Assert.Contains("team@", node.Admin("alias", "list", "example.test"), StringComparison.Ordinal);
 
-        // An export does not keep modification sequences and the flag \Recent.
+        // An import gives new POP3 unique-ids and modification sequences, and does not keep \Recent.
         static string Exported(JsonNode data) =>
-            Regex.Replace(data.ToString(), @"MODSEQ \(?\d+|RECENT \d+| ?\\\\Recent", "");
+            Regex.Replace(data.ToString(), @"""uidl"": .*|MODSEQ \(?\d+|RECENT \d+| ?\\\\Recent", "");
     }
 
     private static void Unpack(string version, string name, string folder) => Tool.Run(
