@@ -35,7 +35,7 @@ internal static class JobServices
             {
                 IsTrial = () => trial.IsOn,
             };
-            store.Directory.Changed += runner.OnDirectoryChanged;
+            store.Directory.Noticed += runner.OnDirectoryChanged;
             provider.GetService<IShardHomes>()?.Changed += runner.OnShardsMoved;
             JobMetrics.Observe(provider.GetRequiredService<IMeterFactory>(), runner);
             return runner;

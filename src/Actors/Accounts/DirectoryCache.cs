@@ -26,10 +26,10 @@ internal sealed class DirectoryCache : IDisposable
         _names = new(options.NameCacheEntries, options.NameLifetime, time);
         _domains = new(options.DomainCacheEntries, options.NameLifetime, time);
         _first = new(4, options.NameLifetime, time);
-        store.Changed += Drop;
+        store.Noticed += Drop;
     }
 
-    public void Dispose() => _store.Changed -= Drop;
+    public void Dispose() => _store.Noticed -= Drop;
 
     public async ValueTask<DomainRecord?> HostDomainAsync(CancellationToken cancellationToken)
     {
@@ -114,7 +114,19 @@ internal sealed class DirectoryCache : IDisposable
 
     private void Drop(string domain)
     {
+        if (!ChangeTopic.ConcernsUsers(domain))
+        {
+            return;
+        }
+
         _first.Clear();
+        if (ChangeTopic.TenantOf(domain) is { } tenant)
+        {
+            _domains.RemoveWhere((_, found) => found?.Tenant == tenant);
+            _names.RemoveWhere((_, entry) => entry.Account?.Tenant == tenant || entry.Alias?.Group?.Tenant == tenant);
+            return;
+        }
+
         if (domain.Length == 0)
         {
             _domains.Clear();

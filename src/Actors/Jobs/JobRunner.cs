@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Jobs;
@@ -33,8 +34,8 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
     }
 
     /// <param name="domain">Empty if the change belongs to no single domain.</param>
-    public void OnDirectoryChanged(string domain) => Wake(loop =>
-        loop.Job.Trigger == JobTrigger.AnyChange || (loop.Job.Trigger == JobTrigger.Settings && domain.Length == 0));
+    public void OnDirectoryChanged(string domain) => Wake(loop => loop.Job.Trigger == JobTrigger.AnyChange
+        || (loop.Job.Trigger == JobTrigger.Settings && ChangeTopic.IsTopic(domain)));
 
     /// <summary>Shards move when a node drains or dies, so that node's jobs may be free now.</summary>
     public void OnShardsMoved() => Wake(static loop => loop.Job.Scope == JobScope.Shard || loop.IsStandby);

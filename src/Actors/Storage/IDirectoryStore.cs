@@ -147,6 +147,13 @@ public interface IDirectoryStore
     /// </summary>
     event Action<string> Changed;
 
+    /// <summary>Like <see cref="Changed"/>, but names a <see cref="ChangeTopic"/> instead of all entries.</summary>
+    internal event Action<string> Noticed
+    {
+        add => Changed += value;
+        remove => Changed -= value;
+    }
+
     ValueTask<TenantRecord?> FindTenantAsync(TenantId tenant, CancellationToken cancellationToken);
 
     ValueTask<DomainRecord?> FindDomainAsync(string domain, CancellationToken cancellationToken);

@@ -63,6 +63,9 @@ internal sealed class DirectoryRestore(
     /// <summary>The declared columns of the current domain's aliases, which are added after the domain.</summary>
     private ILookup<string?, SavedRow>? _aliasRows;
 
+    private DirectoryScope TenantScope =>
+        DirectoryScope.OfTenant(start.Tenant.Name) with { Tenants = isSameStore ? [start.Tenant.Id] : [] };
+
     public static async Task<DirectoryRestore> OpenAsync(
         ISqlEngine engine, TimeProvider time, BackupStart start, WriteOptions options, bool revives,
         CancellationToken cancellationToken) => new(
@@ -82,7 +85,7 @@ internal sealed class DirectoryRestore(
 
     /// <summary>Adds the tenant if it is missing.</summary>
     public Task<Placed<TenantRecord>> PlaceTenantAsync(CancellationToken cancellationToken) => ChangeAsync(
-        PlaceTenantAsync, static placed => placed.IsNew ? ChangeNotice.Everything : default, cancellationToken);
+        TenantScope.Adding(), PlaceTenantAsync, static _ => default, cancellationToken);
 
     /// <summary>Returns the saved settings that an existing entry lacks.</summary>
     public async ValueTask<string[]> CompareAsync(
@@ -124,23 +127,24 @@ internal sealed class DirectoryRestore(
         _ = domain.Settings.Remove(AliasTable, out var rows);
         _aliasRows = rows?.ToLookup(static row => row.GetValueOrDefault("folded"));
         return ChangeAsync(
-            session => PlaceAsync(session, domain),
-            static placed => placed.IsNew ? ChangeNotice.Everything : default, cancellationToken);
+            TenantScope.Adding() with { DomainNames = [domain.Name] }, session => PlaceAsync(session, domain),
+            placed => placed.IsNew ? ChangeNotice.Of([domain.Name, ChangeTopic.Settings], limits: true) : default,
+            cancellationToken);
     }
 
     /// <summary>Adds the user if the address is free. A removed user who is still kept comes back instead.</summary>
     public Task<Placed<RestoredUser>> PlaceAsync(
         SavedUser user, Placed<DomainRecord> domain, CancellationToken cancellationToken) => ChangeAsync(
+        DirectoryScope.Of(domain.Record!).Adding(1),
         session => PlaceAsync(session, user, domain.Record!, domain.IsNew),
-        placed => placed.IsNew ? new ChangeNotice(user.Scripts.Length > 0 ? "" : domain.Record!.Name, Limits: true)
-            : default,
-        cancellationToken);
+        placed => placed.IsNew ? new ChangeNotice(domain.Record!.Name, Limits: true) : default, cancellationToken);
 
     /// <summary>Returns the local parts of the aliases that are missing, and adds them if that is wanted.</summary>
     /// <param name="adding">Receives their names before the commit.</param>
     public Task<string[]> AddAsync(
         SavedAlias[] aliases, DomainRecord domain, Action<string[]> adding, CancellationToken cancellationToken) =>
         ChangeAsync(
+            DirectoryScope.Of(domain),
             async session =>
             {
                 var taken = await session.TakenNamesAsync(
@@ -165,7 +169,9 @@ internal sealed class DirectoryRestore(
         foreach (var (owner, settings) in _postponed)
         {
             var notes = await ChangeAsync(
-                session => WriteAsync(session, owner, settings), _ => new ChangeNotice(owner.Name.Split('@')[^1]),
+                TenantScope, session => WriteAsync(session, owner, settings),
+                _ => owner.Kind == OwnerKind.Tenant
+                    ? ChangeNotice.Of(new TenantId(owner.Id)) : new(owner.Name.Split('@')[^1]),
                 cancellationToken).ConfigureAwait(false);
             problems.AddRange(notes.Where(static note => note.Problem is not null));
         }
@@ -191,10 +197,11 @@ internal sealed class DirectoryRestore(
     }
 
     private Task<T> ChangeAsync<T>(
-        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
+        DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+        CancellationToken cancellationToken) =>
         options.IsDryRun
             ? engine.ReadAsync(change, cancellationToken).AsTask()
-            : engine.ChangeAsync(change, notice, cancellationToken);
+            : engine.ChangeAsync(scope, change, notice, cancellationToken);
 
     private ValueTask<SettingNote[]> WriteAsync(ISqlSession session, SettingsOwner owner, SavedSettings settings)
     {
@@ -269,6 +276,7 @@ internal sealed class DirectoryRestore(
         if (!options.IsDryRun)
         {
             id = await session.InsertTenantAsync(saved.Name).ConfigureAwait(false);
+            DirectorySession.Announce(session, ChangeNotice.Of(new TenantId(id), limits: true));
             await SavedScripts.InsertAsync(session, SieveOwner.Of(new TenantId(id)), saved.Scripts)
                 .ConfigureAwait(false);
         }

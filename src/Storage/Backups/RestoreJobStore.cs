@@ -24,6 +24,7 @@ internal sealed class RestoreJobStore(ISqlEngine engine, TimeProvider time)
 
     /// <returns>The id of the new job, or null if another is running.</returns>
     public Task<long?> TryBeginAsync(string report, CancellationToken cancellationToken) => engine.ChangeAsync<long?>(
+        DirectoryScope.Host,
         async session =>
         {
             if (await session.NumberAsync("SELECT id FROM restore_job WHERE is_running = 1 AND updated > $1", Oldest)

@@ -22,6 +22,7 @@ internal static class SavedScripts
     {
         foreach (var script in scripts)
         {
+            DirectorySession.Announce(session, SieveNotice.Of(owner));
             _ = await session.RunAsync(
                 "INSERT INTO sieve_script (mailbox, tenant, name, is_active, modified, content) "
                 + "VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING",

@@ -85,6 +85,7 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
         throw new NotSupportedException("An inspection is read-only.");
 
     Task<T> ISqlEngine.ChangeAsync<T>(
-        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
+        DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+        CancellationToken cancellationToken) =>
         throw new NotSupportedException("An inspection is read-only.");
 }

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -58,23 +59,25 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
     /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
-    public async ValueTask NotifyDirectoryChangeAsync(
-        NpgsqlConnection connection, string domain, CancellationToken cancellationToken) =>
-        _ = await Sql.RunAsync(
-            connection, "SELECT pg_notify($1, $2)", cancellationToken, DirectoryChannel, $"{_self} {domain}")
-            .ConfigureAwait(false);
-
-    public async ValueTask NotifyQuotaAsync(NpgsqlConnection connection, CancellationToken cancellationToken) =>
-        _ = await Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuotaChannel, _self + " ")
-            .ConfigureAwait(false);
+    /// <remarks>A topic is sent as part of the sender, with no domain. Nodes of 0.7 read that as everything.</remarks>
+    public ValueTask<int> NotifyAsync(ISqlSession session, string[] names, bool limits) => session.RunAsync(
+        $"SELECT pg_notify('{DirectoryChannel}', unnest($1)) UNION ALL SELECT pg_notify('{QuotaChannel}', $2) WHERE $3",
+        Array.ConvertAll(names, name => ChangeTopic.IsTopic(name) ? $"{_self}{name} " : $"{_self} {name}"),
+        _self + " ", limits);
 
     public ValueTask<int> SendQuestionAsync(
         NpgsqlConnection connection, string text, CancellationToken cancellationToken) =>
         Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuestionsChannel, $"{_self} {text}");
 
-    public void RaiseDirectory(string domain) => Raise(() => DirectoryChanged?.Invoke(domain));
-
-    public void RaiseQuota() => Raise(() => QuotaChanged?.Invoke());
+    /// <summary>Notifies this node, after the commit.</summary>
+    public void Raise(string[] names, bool limits)
+    {
+        Array.ForEach(names, name => Raise(() => DirectoryChanged?.Invoke(name)));
+        if (limits)
+        {
+            Raise(() => QuotaChanged?.Invoke());
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -151,8 +154,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         _ = _listening.TrySetResult();
         if (_hasListened)
         {
-            RaiseDirectory("");
-            RaiseQuota();
+            Raise([ChangeTopic.Everything], limits: true);
         }
 
         _hasListened = true;
@@ -173,14 +175,15 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private void OnNotification(string channel, string payload)
     {
         var space = payload.IndexOf(' ', StringComparison.Ordinal);
-        if (space < 0 || payload.AsSpan(0, space).SequenceEqual(_self))
+        var sender = payload.AsSpan().IndexOfAny(' ', '#');
+        if (space < 0 || payload.AsSpan(0, sender).SequenceEqual(_self))
         {
             return;
         }
 
         if (channel == DirectoryChannel)
         {
-            RaiseDirectory(payload[(space + 1)..]);
+            Raise([sender < space ? ChangeTopic.Parse(payload[sender..space]) : payload[(space + 1)..]], limits: false);
         }
         else if (channel == QuestionsChannel)
         {
@@ -188,7 +191,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         }
         else
         {
-            RaiseQuota();
+            Raise([], limits: true);
         }
     }
 

@@ -5,7 +5,23 @@ namespace MailCluster.Storage.Postgres;
 
 internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationToken stop) : ISqlSession
 {
+    /// <summary>So many statements end well within the command timeout.</summary>
+    private const int StatementsPerBatch = 250;
+
     public ValueTask<int> RunAsync(string sql, params object?[] values) => Sql.RunAsync(connection, sql, stop, values);
+
+    public async ValueTask<List<int>> RunEachAsync(string sql, IEnumerable<object?[]> rows)
+    {
+        List<int> changed = [];
+        foreach (var some in rows.Chunk(StatementsPerBatch))
+        {
+            await using var batch = some.Aggregate(new NpgsqlBatch(connection), (all, values) => all.With(sql, values));
+            _ = await batch.ExecuteNonQueryAsync(stop).ConfigureAwait(false);
+            changed.AddRange(some.Select((_, index) => batch.BatchCommands[index].RecordsAffected));
+        }
+
+        return changed;
+    }
 
     public ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values) =>
         Sql.ListAsync(connection, sql, row => read(new PostgresRow(row)), stop, values);
@@ -48,67 +64,4 @@ internal sealed class PostgresRow(NpgsqlDataReader row) : ISqlRow
     public string Text(int column) => row.GetString(column);
 
     public byte[] Octets(int column) => row.GetFieldValue<byte[]>(column);
-}
-
-internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, TimeProvider time) : ISqlEngine
-{
-    public const string LockDirectory = "SELECT pg_advisory_xact_lock(1296651592, 2)";
-
-    public event Action<string> DirectoryChanged
-    {
-        add => feed.DirectoryChanged += value;
-        remove => feed.DirectoryChanged -= value;
-    }
-
-    public event Action LimitsChanged
-    {
-        add => feed.QuotaChanged += value;
-        remove => feed.QuotaChanged -= value;
-    }
-
-    public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
-        pool.ReadAsync(
-            static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
-
-    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
-    {
-        write = AuditScope.Join(write, time);
-        return pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
-    }
-
-    public async Task<T> ChangeAsync<T>(
-        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
-    {
-        change = AuditScope.Join(change, time);
-        var (result, sent) = await pool.WriteInTurnAsync(
-            async (connection, stop) =>
-            {
-                _ = await Sql.RunAsync(connection, LockDirectory, stop).ConfigureAwait(false);
-                var changed = await change(new PostgresQueries(connection, stop)).ConfigureAwait(false);
-                var stale = notice(changed);
-                if (stale.Domain is not null)
-                {
-                    await feed.NotifyDirectoryChangeAsync(connection, stale.Domain, stop).ConfigureAwait(false);
-                }
-
-                if (stale.Limits)
-                {
-                    await feed.NotifyQuotaAsync(connection, stop).ConfigureAwait(false);
-                }
-
-                return (changed, stale);
-            },
-            cancellationToken).ConfigureAwait(false);
-        if (sent.Domain is not null)
-        {
-            feed.RaiseDirectory(sent.Domain);
-        }
-
-        if (sent.Limits)
-        {
-            feed.RaiseQuota();
-        }
-
-        return result;
-    }
 }

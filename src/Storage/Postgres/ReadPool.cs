@@ -19,7 +19,6 @@ internal sealed class ReadPool(
     // Searches and exports get half of the connections, and those of one tenant get a quarter.
     private readonly SemaphoreSlim _bulk = new(Math.Max(1, options.ReadConnections / 2));
     private readonly KeyedSlots<TenantId> _bulkOfTenant = new(Math.Max(1, options.ReadConnections / 4));
-    private readonly SemaphoreSlim _turn = new(1, 1);
     private int _waiting;
 
     public ConnectionPool Connections { get; } =
@@ -62,24 +61,6 @@ internal sealed class ReadPool(
             },
             write,
             cancellationToken).ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Like <see cref="WriteAsync"/>, for transactions that all need the same lock. They wait for each other without a
-    /// connection, so that a flood of them leaves the pool to the reads.
-    /// </summary>
-    public async Task<TResult> WriteInTurnAsync<TResult>(
-        Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
-    {
-        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            return await WriteAsync(write, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _turn.Release();
-        }
     }
 
     private async ValueTask<TResult> RunInShareAsync<TState, TResult>(

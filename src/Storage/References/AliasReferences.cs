@@ -131,6 +131,8 @@ internal static class AliasReferences
 
         foreach (var batch in (await ListAsync(scan).ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows))
         {
+            DirectorySession.Announce(
+                scan.Session, ChangeNotice.Of(batch.Select(static row => Split(row.Holder).Domain)));
             await scan.Session.InsertAsync(
                 "alias_target",
                 [
@@ -142,17 +144,15 @@ internal static class AliasReferences
                 "ON CONFLICT (domain, folded, position) DO UPDATE SET target = excluded.target").ConfigureAwait(false);
         }
 
-        foreach (var (id, before) in await scan.Session.ListAsync(
+        var removed = await scan.Session.ListAsync(
             "SELECT id, removed_forwarding FROM account WHERE tenant = $1 AND removed_forwarding IS NOT NULL",
-            static row => (row.Number(0), row.Text(1)), -scan.Tenant).ConfigureAwait(false))
-        {
-            var after = string.Join('\n', before.Split('\n').Select(target => scan.Map(target) ?? target));
-            if (after != before)
-            {
-                _ = await scan.Session.RunAsync("UPDATE account SET removed_forwarding = $2 WHERE id = $1", id, after)
-                    .ConfigureAwait(false);
-            }
-        }
+            static row => (Id: row.Number(0), Targets: row.Text(1)), -scan.Tenant).ConfigureAwait(false);
+        _ = await scan.Session.RunEachAsync(
+            "UPDATE account SET removed_forwarding = $2 WHERE id = $1",
+            from user in removed
+            let after = string.Join('\n', user.Targets.Split('\n').Select(target => scan.Map(target) ?? target))
+            where after != user.Targets
+            select new object?[] { user.Id, after }).ConfigureAwait(false);
     }
 
     private sealed record Target(string Holder, string Address, long Domain, string Folded, int Position, bool IsUser);

@@ -61,13 +61,10 @@ internal sealed class ListReferences(
     private async ValueTask FollowAsync(AddressScan scan)
     {
         var entries = scan.Change.IsRename ? await ListAsync(scan).ConfigureAwait(false) : [];
-        foreach (var entry in entries.Where(entry => !(scan.Change.KeepsAlias && StaysWithAlias(entry.Values))))
-        {
-            _ = await scan.Session.RunAsync(
-                $"DELETE FROM {table} WHERE {owner} = $1 AND {address} = $2", entry.Owner, entry.Address)
-                .ConfigureAwait(false);
-        }
-
+        _ = await scan.Session.RunEachAsync(
+            $"DELETE FROM {table} WHERE {owner} = $1 AND {address} = $2",
+            entries.Where(entry => !(scan.Change.KeepsAlias && StaysWithAlias(entry.Values)))
+                .Select(static entry => new object?[] { entry.Owner, entry.Address })).ConfigureAwait(false);
         foreach (var batch in entries.Chunk(DirectoryInserts.BatchRows))
         {
             await scan.Session.InsertAsync(

@@ -12,6 +12,9 @@ internal static class QueueReferences
 {
     public static readonly AddressUse Outbound = new(FindAsync, FollowAsync);
 
+    /// <summary>Many updates share a round trip, and with it one command timeout.</summary>
+    private const int RowsPerUpdate = 50;
+
     private static readonly string s_list =
         "SELECT id, tenant, sender, authenticated_user, forwarded_by, origin, route, CAST(smtputf8 AS integer) "
         + $"FROM spool WHERE NOT local AND tenant = $1 AND ({AddressScan.MayMatch("sender")} "
@@ -92,17 +95,14 @@ internal static class QueueReferences
     private static async ValueTask FollowAsync(AddressScan scan)
     {
         var rows = await ListAsync(scan).ConfigureAwait(false);
-        foreach (var same in rows.GroupBy(static row => row.After, static row => row.Id))
-        {
-            var (tenant, sender, user, forwardedBy, origin, route) = same.Key;
-            foreach (var ids in same.Chunk(DirectoryInserts.BatchRows))
-            {
-                _ = await scan.Session.RunAsync(
-                    "UPDATE spool SET tenant = $2, sender = $3, authenticated_user = $4, forwarded_by = $5, "
-                    + "origin = $6, route = $7 WHERE id = ANY ($1)",
-                    ids, tenant, sender, user, forwardedBy, origin, route).ConfigureAwait(false);
-            }
-        }
+        _ = await scan.Session.RunEachAsync(
+            "UPDATE spool SET tenant = $2, sender = $3, authenticated_user = $4, forwarded_by = $5, origin = $6, "
+            + "route = $7 WHERE id = ANY ($1)",
+            from same in rows.GroupBy(static row => row.After, static row => row.Id)
+            from ids in same.Chunk(RowsPerUpdate)
+            let to = same.Key
+            select new object?[] { ids, to.Tenant, to.Sender, to.User, to.ForwardedBy, to.Origin, to.Route })
+            .ConfigureAwait(false);
     }
 
     private sealed record Entry(

@@ -1,4 +1,6 @@
 using System.Text;
+using MailCluster.Actors.Sieve;
+using MailCluster.Shared;
 
 namespace MailCluster.Storage.References;
 
@@ -53,16 +55,28 @@ internal static class ScriptReferences
 
     private static async ValueTask FollowAsync(AddressScan scan)
     {
-        foreach (var script in scan.Change.IsRename ? await ListAsync(scan).ConfigureAwait(false) : [])
+        var scripts = scan.Change.IsRename ? await ListAsync(scan).ConfigureAwait(false) : [];
+        if (scripts.Exists(static script => script is { Holder: Host, Rewritten: not null }))
         {
-            if (script.Rewritten is { } text)
-            {
-                _ = await scan.Session.RunAsync(
-                    "UPDATE sieve_script SET content = $4 WHERE mailbox = $1 AND tenant = $2 AND name = $3",
-                    script.Mailbox, script.Tenant, script.Name, Encoding.UTF8.GetBytes(text)).ConfigureAwait(false);
-            }
+            // The tenant's lock does not cover the host's scripts, so they are locked and read again.
+            _ = await scan.TextsAsync(
+                "SELECT name FROM sieve_script WHERE mailbox = 0 AND tenant = 0 ORDER BY name FOR UPDATE")
+                .ConfigureAwait(false);
+            scripts = await ListAsync(scan).ConfigureAwait(false);
         }
+
+        _ = scripts.RemoveAll(static script => script.Rewritten is null);
+        scripts.ForEach(script => DirectorySession.Announce(scan.Session, SieveNotice.Of(OwnerOf(script))));
+        _ = await scan.Session.RunEachAsync(
+            "UPDATE sieve_script SET content = $4 WHERE mailbox = $1 AND tenant = $2 AND name = $3",
+            from one in scripts
+            select new object?[] { one.Mailbox, one.Tenant, one.Name, Encoding.UTF8.GetBytes(one.Rewritten!) })
+            .ConfigureAwait(false);
     }
+
+    private static SieveOwner OwnerOf(Script script) =>
+        script.Mailbox != 0 ? SieveOwner.Of(new MailboxId(script.Mailbox))
+        : script.Tenant != 0 ? SieveOwner.Of(new TenantId(script.Tenant)) : SieveOwner.Host;
 
     /// <param name="IsLeft">True if the script still has the address after the change.</param>
     private sealed record Script(string Holder, long Mailbox, long Tenant, string Name, string? Rewritten, bool IsLeft);

@@ -23,6 +23,7 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         while (change == DirectoryChange.Done && after is { } from)
         {
             (change, after) = await engine.ChangeAsync(
+                ScopeOf(domain, tenant),
                 session => MoveBatchAsync(session, domain, tenant, from), static _ => default, cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -33,13 +34,19 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     /// <returns>NotFound if the domain or the tenant has changed, and Conflict if the tenant is full.</returns>
     public Task<DirectoryChange> FinishAsync(
         DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(session => FinishAsync(session, domain, tenant), cancellationToken);
+        engine.ChangeAsync(
+            ScopeOf(domain, tenant),
+            ChangeNotice.Of([domain.Name, ChangeTopic.Of(domain.Tenant), ChangeTopic.Of(tenant)], limits: true),
+            session => FinishAsync(session, domain, tenant), cancellationToken);
 
     /// <returns>Conflict if the tenant may not have that many more users.</returns>
     public async Task<DirectoryChange> CheckAsync(
         DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
         await engine.ReadAsync(session => HasRoomAsync(session, domain, tenant), cancellationToken)
             .ConfigureAwait(false) ? DirectoryChange.Done : DirectoryChange.Conflict;
+
+    private static DirectoryScope ScopeOf(DomainRecord domain, TenantId tenant) =>
+        DirectoryScope.Of(domain) with { Tenants = [domain.Tenant.Value, tenant.Value] };
 
     private static async ValueTask<bool> HasRoomAsync(ISqlSession session, DomainRecord domain, TenantId tenant) =>
         domain.Tenant == tenant || await session.NumberAsync(

@@ -17,11 +17,14 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
     public Task<DirectoryChange> RenameUserAsync(
         AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias,
         CancellationToken cancellationToken) => engine.ChangeAsync(
+        DirectoryScope.Of(user), ChangeNotice.Of([user.DomainName, domain.Name], limits: true),
         session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
 
     /// <returns>NotFound if the domain has changed since it was read, and AlreadyExists if the name is taken.</returns>
     public Task<DirectoryChange> RenameDomainAsync(
         DomainRecord domain, string name, bool keepsAlias, CancellationToken cancellationToken) => engine.ChangeAsync(
+        DirectoryScope.Of(domain).Adding() with { DomainNames = [name] },
+        ChangeNotice.Of([domain.Name, name, ChangeTopic.Settings], limits: true),
         session => RenameDomainAsync(session, domain, name, keepsAlias), cancellationToken);
 
     /// <summary>Returns what the rename of a user would return.</summary>
@@ -36,6 +39,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
 
     public Task<DirectoryChange> RenameTenantAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(tenant) with { TenantNames = [name] }, ChangeNotice.Settings,
             async session =>
                 await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(name))
                     .ConfigureAwait(false) is { } other && other != tenant.Value
@@ -56,23 +60,30 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
         (await session.NumbersAsync("SELECT id FROM account WHERE domain = $1", -domain.Id.Value)
             .ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows);
 
-    /// <summary>Gives the user an address that is free. References to the old one are left to the caller.</summary>
-    internal static async ValueTask SetAddressAsync(
-        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain)
+    /// <summary>Gives users addresses that are free. References to the old ones are left to the caller.</summary>
+    internal static async ValueTask SetAddressesAsync(
+        ISqlSession session, DomainId from, DomainId to, IEnumerable<(long Id, string Before, string After)> users)
     {
-        var (before, after) = (Folded.LocalPart(user.LocalPart), Folded.LocalPart(localPart));
-        _ = await session.RunAsync(
-            "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1", user.Id.Value,
-            domain.Id.Value, localPart, after).ConfigureAwait(false);
+        var rows = users.Select(
+            static user => (user.Id, Old: Folded.LocalPart(user.Before), New: Folded.LocalPart(user.After), user.After))
+            .ToList();
+        _ = await session.RunEachAsync(
+            "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1",
+            rows.ConvertAll<object?[]>(row => [row.Id, to.Value, row.After, row.New])).ConfigureAwait(false);
 
         // A user's forwarding is an alias with the user's name.
-        _ = await session.RunAsync(
+        _ = await session.RunEachAsync(
             "UPDATE alias SET domain = $3, folded = $4, local_part = $5 WHERE domain = $1 AND folded = $2",
-            user.Domain.Value, before, domain.Id.Value, after, localPart).ConfigureAwait(false);
-        _ = await session.RunAsync(
-            "UPDATE alias_target SET domain = $3, folded = $4 WHERE domain = $1 AND folded = $2", user.Domain.Value,
-            before, domain.Id.Value, after).ConfigureAwait(false);
+            rows.ConvertAll<object?[]>(row => [from.Value, row.Old, to.Value, row.New, row.After]))
+            .ConfigureAwait(false);
+        _ = await session.RunEachAsync(
+            "UPDATE alias_target SET domain = $3, folded = $4 WHERE domain = $1 AND folded = $2",
+            rows.ConvertAll<object?[]>(row => [from.Value, row.Old, to.Value, row.New])).ConfigureAwait(false);
     }
+
+    private static ValueTask SetAddressAsync(
+        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain) =>
+        SetAddressesAsync(session, user.Domain, domain.Id, [(user.Id.Value, user.LocalPart, localPart)]);
 
     private async ValueTask<DirectoryChange> RenameUserAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)

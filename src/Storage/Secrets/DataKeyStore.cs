@@ -53,11 +53,13 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
 
     /// <summary>Waits for an activation that is being committed, and then reads.</summary>
     public Task<DataKeyState> ReadLockedAsync(CancellationToken cancellationToken) =>
-        engine.ChangeAsync(ReadAsync, static _ => default, cancellationToken);
+        engine.ChangeAsync(
+            DirectoryScope.Host, ReadAsync, static _ => default, cancellationToken);
 
     /// <summary>Generates the data key, unless another node has just done so. It is not active yet.</summary>
     public Task<DataKeyState> CreateAsync(MasterKey master, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Host,
             async session =>
             {
                 if (await session.RunAsync("INSERT INTO data_key (id, is_active) VALUES (1, 0) ON CONFLICT DO NOTHING")
@@ -75,6 +77,7 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
     /// <returns>The names of the nodes that lack the key. If there are none, encryption is on.</returns>
     public async Task<ImmutableArray<string>> ActivateAsync(string? clusterNode, CancellationToken cancellationToken) =>
         (await engine.ChangeAsync(
+            DirectoryScope.All,
             async session =>
             {
                 ImmutableArray<string> waiting = [];
@@ -98,7 +101,7 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
                 _ = await session.RunAsync("UPDATE data_key SET is_active = 1").ConfigureAwait(false);
                 return (Waiting: waiting, IsChanged: true);
             },
-            static result => result.IsChanged ? new ChangeNotice("") : default, cancellationToken)
+            static result => result.IsChanged ? ChangeNotice.Settings : default, cancellationToken)
             .ConfigureAwait(false)).Waiting;
 
     /// <summary>Lets a master key open the store.</summary>

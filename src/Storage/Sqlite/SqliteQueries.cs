@@ -73,6 +73,8 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
         AnyOfArray().Replace(sql, "IN (SELECT value FROM json_each($1))")
             .Replace("AS (SELECT unnest(", "AS (SELECT value FROM json_each(", StringComparison.Ordinal)
             .Replace(" SKIP LOCKED", "", StringComparison.Ordinal)
+            .Replace(" NOWAIT", "", StringComparison.Ordinal)
+            .Replace(" FOR KEY SHARE", "", StringComparison.Ordinal)
             .Replace(" FOR UPDATE", "", StringComparison.Ordinal),
         "?");
 
@@ -152,13 +154,14 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
         EnqueueAsync(write, touchesMailboxes: false, cancellationToken);
 
     public async Task<T> ChangeAsync<T>(
-        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken)
+        DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+        CancellationToken cancellationToken)
     {
-        var result = await EnqueueAsync(change, touchesMailboxes: true, cancellationToken).ConfigureAwait(false);
-        var (domain, limits) = notice(result);
-        if (domain is not null)
+        var (result, names, limits) = await EnqueueAsync(
+            DirectorySession.Wrap(change, notice, []), touchesMailboxes: true, cancellationToken).ConfigureAwait(false);
+        foreach (var name in names)
         {
-            DirectoryChanged?.Invoke(domain);
+            DirectoryChanged?.Invoke(name);
         }
 
         if (limits)

@@ -51,6 +51,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
         }
 
         _ = await engine.ChangeAsync(
+            DirectoryScope.OfLogin(account),
             session => EraseBatchAsync(session, account, before), static _ => default, cancellationToken)
             .ConfigureAwait(false);
         return true;
@@ -68,6 +69,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
     private async Task EraseAsync(long account, CancellationToken cancellationToken)
     {
         while (await engine.ChangeAsync(
+            DirectoryScope.OfLogin(account),
             session => EraseBatchAsync(session, account, Erasing), static _ => default, cancellationToken)
             .ConfigureAwait(false))
         {

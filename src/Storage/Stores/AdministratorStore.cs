@@ -53,7 +53,9 @@ internal sealed class AdministratorStore(ISqlEngine engine)
 
     /// <returns>Conflict if the tenant has too many administrators.</returns>
     public Task<DirectoryChange> AddAsync(AdministratorRow row, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(default(ChangeNotice), session => InsertAsync(session, row), cancellationToken);
+        engine.ChangeAsync(
+            DirectoryScope.Of(row.Tenant) with { AdministratorNames = [row.Name] },
+            default(ChangeNotice), session => InsertAsync(session, row), cancellationToken);
 
     /// <inheritdoc cref="AddAsync"/>
     public static async ValueTask<DirectoryChange> InsertAsync(ISqlSession session, AdministratorRow row) =>
@@ -80,7 +82,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         engine.WriteAsync(session => SetKeysAsync(session, id, keys), cancellationToken);
 
     public Task<DirectoryChange> RemoveAsync(long id, CancellationToken cancellationToken) => engine.ChangeAsync(
-        default(ChangeNotice),
+        DirectoryScope.OfLogin(-id), default(ChangeNotice),
         async session =>
         {
             _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", -id).ConfigureAwait(false);

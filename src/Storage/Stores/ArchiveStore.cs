@@ -51,6 +51,7 @@ internal sealed class ArchiveStore : IArchiveStore, IDisposable
     /// <param name="target">Null ends the copies.</param>
     public Task SetAsync(TenantId tenant, ArchiveTarget? target, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             session => target is null
                 ? session.RunAsync("DELETE FROM tenant_archive WHERE tenant = $1", tenant.Value)
                 : session.RunAsync(

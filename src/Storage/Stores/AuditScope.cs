@@ -51,9 +51,10 @@ internal sealed class AuditScope : AuditEntry, IDisposable
         }
 
         _isOver = true;
-        foreach (var (sql, values) in _entries.SelectMany(entry => AuditSql.StatementsOf(entry, now)))
+        foreach (var same in _entries.SelectMany(entry => AuditSql.StatementsOf(entry, now))
+            .GroupBy(static statement => statement.Sql, static statement => (object?[])statement.Values))
         {
-            _ = await session.RunAsync(sql, values).ConfigureAwait(false);
+            _ = await session.RunEachAsync(same.Key, same).ConfigureAwait(false);
         }
 
         return true;
@@ -87,6 +88,13 @@ internal sealed class AuditScope : AuditEntry, IDisposable
             var rows = await session.RunAsync(sql, values).ConfigureAwait(false);
             HasChanged |= rows > 0 && IsChange(sql);
             return rows;
+        }
+
+        public async ValueTask<List<int>> RunEachAsync(string sql, IEnumerable<object?[]> rows)
+        {
+            var changed = await session.RunEachAsync(sql, rows).ConfigureAwait(false);
+            HasChanged |= changed.Exists(static count => count > 0);
+            return changed;
         }
 
         public async ValueTask<ImmutableArray<T>> ListAsync<T>(

@@ -28,7 +28,7 @@ internal sealed class ContainmentStore(ISqlEngine engine)
     public Task<DirectoryChange> ContainAsync(
         AccountRecord user, ScramKeys keys, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             async session =>
             {
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
@@ -42,7 +42,7 @@ internal sealed class ContainmentStore(ISqlEngine engine)
     /// <returns>NotFound also if a tenant tries to release an account that the host has contained.</returns>
     public Task<DirectoryChange> ReleaseAsync(AccountRecord user, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             session => session.ChangeRowAsync(
                 "UPDATE account SET contained = 0 WHERE id = $1 AND tenant = $2 AND contained <= $3", user.Id.Value,
                 user.Tenant.Value, byHost ? ByHost : ByTenant),

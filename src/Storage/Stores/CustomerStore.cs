@@ -14,6 +14,7 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
     /// <returns>Null on success. Otherwise the object that exists already, and nothing was written.</returns>
     public Task<(string Kind, string Name)?> AddAsync(CustomerRows customer, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            ScopeOf(customer).Adding(),
             async session =>
             {
                 var taken = await FindTakenAsync(session, customer).ConfigureAwait(false);
@@ -24,7 +25,13 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
 
                 return taken;
             },
-            static taken => taken is null ? ChangeNotice.Everything : default, cancellationToken);
+            taken => taken is null ? new ChangeNotice(customer.Domain) : default, cancellationToken);
+
+    private static DirectoryScope ScopeOf(CustomerRows customer) => DirectoryScope.OfTenant(customer.Tenant) with
+    {
+        DomainNames = customer.Domain is { } domain ? [domain] : [],
+        AdministratorNames = customer.Administrator is { } administrator ? [administrator.Name] : [],
+    };
 
     private static async ValueTask<(string Kind, string Name)?> FindTakenAsync(
         ISqlSession session, CustomerRows customer)

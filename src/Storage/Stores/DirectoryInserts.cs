@@ -127,7 +127,8 @@ internal static class DirectoryInserts
         ISqlSession session, TenantId tenant, long[] ids, DateTimeOffset now)
     {
         // UIDVALIDITY is the time in seconds, as RFC 9051 §2.3.1.1 suggests, but always above the last value.
-        var uidValidity = (await session.NumberAsync(
+        // All mailboxes of a change share the reserved value.
+        var uidValidity = (session as DirectorySession)?.TakeIds("uidvalidity", 0) ?? (await session.NumberAsync(
             "UPDATE id_block SET next = CASE WHEN next > $1 THEN next ELSE $1 END + 1 WHERE kind = 'uidvalidity' "
             + "RETURNING next - 1",
             now.ToUnixTimeSeconds()).ConfigureAwait(false))!.Value;
@@ -150,7 +151,7 @@ internal static class DirectoryInserts
 
     /// <returns>The first of <paramref name="count"/> consecutive ids.</returns>
     private static async ValueTask<long> TakeIdsAsync(ISqlSession session, string kind, long count) =>
-        (await session.NumberAsync(
+        (session as DirectorySession)?.TakeIds(kind, count) ?? (await session.NumberAsync(
             "UPDATE id_block SET next = next + $2 WHERE kind = $1 RETURNING next - $2", kind, count)
             .ConfigureAwait(false))!.Value;
 

@@ -11,7 +11,16 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     private const string SetKeys =
         "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL";
 
+    private readonly Lock _gate = new();
+    private Action<string>? _changed;
+
     public event Action<string> Changed
+    {
+        add => Subscribe(handlers => handlers + value);
+        remove => Subscribe(handlers => handlers - value);
+    }
+
+    event Action<string> IDirectoryStore.Noticed
     {
         add => engine.DirectoryChanged += value;
         remove => engine.DirectoryChanged -= value;
@@ -52,7 +61,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
 
     public Task<DirectoryChange> AddDomainAsync(string tenant, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain).Adding() with { TenantNames = [tenant] }, new ChangeNotice(domain),
             async session =>
             {
                 if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not null)
@@ -73,13 +82,14 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         string domain, ImmutableArray<(string LocalPart, ScramKeys? Keys)> accounts,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.OfDomain(domain).Adding(accounts.Length),
             session => AddAccountsAsync(session, domain, accounts),
             added => new ChangeNotice(added > 0 ? domain : null), cancellationToken);
 
     public Task<DirectoryChange> SetKeysAsync(
         string localPart, string domain, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
             async session => await session.FindAccountAsync(localPart, domain).ConfigureAwait(false) switch
             {
                 null => DirectoryChange.NotFound,
@@ -93,7 +103,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> CompleteKeysAsync(
         AccountRecord account, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             session => session.ChangeRowAsync(
                 SetKeys + " WHERE id = $5 AND credential_version = $6",
                 [.. Values(keys), account.Id.Value, account.CredentialVersion]),
@@ -102,7 +112,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> SetSuspendedAsync(
         string localPart, string domain, bool suspended, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
             session => session.ChangeRowAsync(
                 "UPDATE account SET suspended = $1, directory_suspended = 0, "
                 + "credential_version = credential_version + 1 WHERE folded = $2 "
@@ -117,7 +127,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> AddAliasAsync(
         string localPart, string domain, ImmutableArray<string> targets, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
             async session =>
             {
                 if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not { } found)
@@ -143,11 +153,27 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> RemoveAliasAsync(
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
             async session => await session.FindDomainAsync(domain).ConfigureAwait(false) is { } found
                 ? await session.DeleteAliasAsync(found.Id, Folded.LocalPart(localPart)).ConfigureAwait(false)
                 : DirectoryChange.NotFound,
             cancellationToken);
+
+    private void Subscribe(Func<Action<string>?, Action<string>?> change)
+    {
+        lock (_gate)
+        {
+            if (_changed is null)
+            {
+                engine.DirectoryChanged -= RaiseChanged;
+                engine.DirectoryChanged += RaiseChanged;
+            }
+
+            _changed = change(_changed);
+        }
+    }
+
+    private void RaiseChanged(string name) => _changed?.Invoke(ChangeTopic.IsTopic(name) ? "" : name);
 
     private static object[] Values(ScramKeys keys) =>
         [keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()];

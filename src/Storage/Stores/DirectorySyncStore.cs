@@ -134,6 +134,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     {
         var (tenant, domain) = (claim.Directory.Tenant, batch[0].Address.Domain);
         return engine.ChangeAsync<List<SyncStep>?>(
+            DirectoryScope.Of(domain).Adding(batch[0].Action == SyncAction.Add ? batch.Count : 0),
             async session =>
             {
                 if (await session.NumberAsync("SELECT claim FROM tenant_directory WHERE tenant = $1", tenant.Value)
@@ -149,7 +150,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 return done;
             },
             done => done is null or [] ? default
-                : batch[0].Action == SyncAction.Rename ? ChangeNotice.Everything : new ChangeNotice(domain.Name),
+                : batch[0].Action != SyncAction.Rename ? new ChangeNotice(domain.Name)
+                : new(domain.Name, Limits: true) { Others = [batch[0].User!.Address.Domain.Name] },
             cancellationToken);
     }
 
@@ -260,30 +262,9 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         ISqlSession session, DomainRecord domain, List<SyncStep> batch)
     {
         var (before, done) = (batch[0].User!.Address.Domain, new List<SyncStep>());
-        foreach (var step in batch)
+        foreach (var steps in IndependentRuns(batch))
         {
-            var user = await session.FindAccountAsync(step.User!.Address.LocalPart, before.Name).ConfigureAwait(false);
-            if (user?.Id.Value != step.User.Id || user.Tenant != domain.Tenant)
-            {
-                continue;
-            }
-
-            _ = await RemoveAliasesAsync(session, domain, [step.Address.Name]).ConfigureAwait(false);
-            if (await session.IsNameInUseAsync(domain.Id, step.Address.LocalPart).ConfigureAwait(false))
-            {
-                continue;
-            }
-
-            foreach (var (alias, position, target) in step.References)
-            {
-                var tag = target[user.LocalPart.Length..target.LastIndexOf('@')];
-                var renamed = $"{step.Address.LocalPart}{tag}@{domain.Name}";
-                _ = await session.RunAsync(Retarget, alias.Domain.Id.Value, alias.Name, position, target, renamed)
-                    .ConfigureAwait(false);
-            }
-
-            await RenameStore.SetAddressAsync(session, user, step.Address.LocalPart, domain).ConfigureAwait(false);
-            done.Add(step);
+            done.AddRange(await SetAddressesAsync(session, before, domain, steps).ConfigureAwait(false));
         }
 
         await ReferenceStore.FollowAsync(session, ChangeOf(before, domain, done), rules).ConfigureAwait(false);
@@ -296,37 +277,87 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         return done;
     }
 
-    private static async ValueTask<bool> ChangeUserAsync(ISqlSession session, SyncStep step)
+    /// <summary>Starts a new run at each rename that names an address which the run so far has changed.</summary>
+    private static List<List<SyncStep>> IndependentRuns(List<SyncStep> batch)
     {
-        var (user, domain) = (step.User!.Id, step.Address.Domain.Id.Value);
-        if (step.Action == SyncAction.Link)
+        List<List<SyncStep>> runs = [[]];
+        HashSet<string> changed = [];
+        foreach (var step in batch)
         {
-            return await session.RunAsync(
-                Link, user, domain, step.Key, step.Address.Name, step.DisplayName, Folded.Person(step.DisplayName))
-                .ConfigureAwait(false) > 0;
-        }
-
-        if (step.Action == SyncAction.SetName)
-        {
-            return await session.RunAsync(SetName, user, domain, step.DisplayName, Folded.Person(step.DisplayName))
-                .ConfigureAwait(false) > 0;
-        }
-
-        if (step.Action == SyncAction.SetLogin)
-        {
-            _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user).ConfigureAwait(false);
-            if (!step.HasNoLogin)
+            string[] names = [step.User!.Address.Name, step.Address.Name];
+            if (changed.Overlaps(names.Concat(step.References.Select(static one => one.Alias.Name))))
             {
-                // The former members must not be back if the user becomes a shared mailbox again.
-                _ = await session.RunAsync("DELETE FROM share WHERE mailbox = $1 AND kind = 1", user)
-                    .ConfigureAwait(false);
+                runs.Add([]);
+                changed.Clear();
             }
 
-            return await session.RunAsync(SetLogin, user, domain, step.HasNoLogin ? 1L : 0L).ConfigureAwait(false) > 0;
+            runs[^1].Add(step);
+            changed.UnionWith(names);
         }
 
-        var sql = step.Action == SyncAction.Suspend ? Suspend : Resume;
-        return await session.RunAsync(sql, user, domain).ConfigureAwait(false) > 0;
+        return runs;
+    }
+
+    private static async ValueTask<List<SyncStep>> SetAddressesAsync(
+        ISqlSession session, DomainRecord before, DomainRecord domain, List<SyncStep> steps)
+    {
+        var present = (await session.ListAsync(
+            "SELECT id, tenant, domain, folded FROM account WHERE id = ANY ($1)",
+            static row => (row.Number(0), row.Number(1), row.Number(2), row.Text(3)),
+            steps.Select(static step => step.User!.Id).ToArray()).ConfigureAwait(false)).ToHashSet();
+        var done = steps.FindAll(
+            step => present.Contains((step.User!.Id, domain.Tenant.Value, before.Id.Value, step.User.Address.Name)));
+        _ = await RemoveAliasesAsync(session, domain, NamesOf(done)).ConfigureAwait(false);
+        var taken = await session.TakenNamesAsync(domain.Id, NamesOf(done)).ConfigureAwait(false);
+        _ = done.RemoveAll(step => taken.Contains(step.Address.Name));
+        List<object?[]> targets = [];
+        foreach (var step in done)
+        {
+            foreach (var (alias, position, target) in step.References)
+            {
+                var tag = target[step.User!.Address.LocalPart.Length..target.LastIndexOf('@')];
+                var renamed = $"{step.Address.LocalPart}{tag}@{domain.Name}";
+                targets.Add([alias.Domain.Id.Value, alias.Name, position, target, renamed]);
+                DirectorySession.Announce(session, new(alias.Domain.Name));
+            }
+        }
+
+        _ = await session.RunEachAsync(Retarget, targets).ConfigureAwait(false);
+        await RenameStore.SetAddressesAsync(
+            session, before.Id, domain.Id,
+            done.Select(static step => (step.User!.Id, step.User.Address.LocalPart, step.Address.LocalPart)))
+            .ConfigureAwait(false);
+        return done;
+    }
+
+    private static async ValueTask<List<SyncStep>> ChangeUsersAsync(
+        ISqlSession session, long domain, List<SyncStep> batch)
+    {
+        if (batch[0].Action == SyncAction.SetLogin)
+        {
+            _ = await session.RunAsync("DELETE FROM web_session WHERE login = ANY ($1)", IdsOf(batch))
+                .ConfigureAwait(false);
+
+            // The former members must not be back if the user becomes a shared mailbox again.
+            _ = await session.RunAsync(
+                "DELETE FROM share WHERE mailbox = ANY ($1) AND kind = 1",
+                IdsOf(batch.Where(static step => !step.HasNoLogin))).ConfigureAwait(false);
+        }
+
+        var changed = await (batch[0].Action switch
+        {
+            SyncAction.Link => RunAsync(
+                Link, static step => [step.Key, step.Address.Name, step.DisplayName, Folded.Person(step.DisplayName)]),
+            SyncAction.SetName => RunAsync(SetName, static step => [step.DisplayName, Folded.Person(step.DisplayName)]),
+            SyncAction.SetLogin => RunAsync(SetLogin, static step => [step.HasNoLogin ? 1L : 0L]),
+            var action => RunAsync(action == SyncAction.Suspend ? Suspend : Resume, static _ => []),
+        }).ConfigureAwait(false);
+        return [.. batch.Where((_, index) => changed[index] > 0)];
+
+        static long[] IdsOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.User!.Id)];
+
+        ValueTask<List<int>> RunAsync(string sql, Func<SyncStep, object?[]> more) =>
+            session.RunEachAsync(sql, batch.Select(step => (object?[])[step.User!.Id, domain, .. more(step)]));
     }
 
     private async ValueTask<List<SyncStep>> WriteAsync(ISqlSession session, DomainRecord domain, List<SyncStep> batch)
@@ -344,14 +375,16 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             case SyncAction.RemoveAlias:
                 var removed = await RemoveAliasesAsync(session, domain, NamesOf(batch)).ConfigureAwait(false);
                 return batch.FindAll(step => removed.Contains(step.Address.Name));
+            case var _ when batch[0].Group is null:
+                return await ChangeUsersAsync(session, domain.Id.Value, batch).ConfigureAwait(false);
         }
 
         var done = new List<SyncStep>();
         foreach (var step in batch)
         {
-            var writing = step.Group is not { } group ? ChangeUserAsync(session, step)
-                : step.Action == SyncAction.SetGroup ? SyncedGroups.SetAsync(session, domain.Tenant, group)
-                : SyncedGroups.RemoveAsync(session, group.Stored!);
+            var writing = step.Action == SyncAction.SetGroup
+                ? SyncedGroups.SetAsync(session, domain.Tenant, step.Group!)
+                : SyncedGroups.RemoveAsync(session, step.Group!.Stored!);
             if (await writing.ConfigureAwait(false))
             {
                 done.Add(step);

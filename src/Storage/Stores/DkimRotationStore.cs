@@ -32,11 +32,12 @@ internal sealed class DkimRotationStore(ISqlEngine engine)
     public async Task<bool> ActivateAsync(
         string domain, string selector, DateTimeOffset now, CancellationToken cancellationToken) =>
         await engine.ChangeAsync(
+            DirectoryScope.OfDomain(domain),
             session => session.RunAsync(
                 "UPDATE signing_key SET is_active = 1, activated = $3 "
                 + "WHERE domain = $1 AND selector = $2 AND is_active = 0",
                 domain, selector, now.ToUnixTimeMilliseconds()),
-            static changed => changed > 0 ? new ChangeNotice("") : default, cancellationToken)
+            static changed => changed > 0 ? ChangeNotice.Settings : default, cancellationToken)
             .ConfigureAwait(false) == 1;
 
     /// <summary>Returns when each active key of the domain was activated, by selector.</summary>

@@ -52,7 +52,7 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
 
     /// <returns>Conflict if the tenant has too many claims.</returns>
     public Task<DirectoryChange> AddAsync(DomainClaim claim, CancellationToken cancellationToken) => engine.ChangeAsync(
-        default(ChangeNotice),
+        DirectoryScope.Of(claim.Tenant), default(ChangeNotice),
         async session =>
             await session.NumberAsync("SELECT count(*) FROM domain_claim WHERE tenant = $1", claim.Tenant.Value)
                 .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
@@ -76,7 +76,7 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     /// </param>
     public Task<DirectoryChange> ActivateAsync(DomainClaim claim, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(claim.Name),
+            DirectoryScope.Of(claim.Tenant).Adding() with { DomainNames = [claim.Name] }, new ChangeNotice(claim.Name),
             async session =>
             {
                 var hosted = await session.FindDomainAsync(claim.Name).ConfigureAwait(false)

@@ -35,7 +35,7 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
         + "ON CONFLICT (domain, name) DO UPDATE SET value = excluded.value "
         + "WHERE domain_setting.value <> excluded.value";
 
-    private static readonly ChangeNotice s_notice = new("");
+    private static readonly ChangeNotice s_notice = ChangeNotice.Settings;
 
     /// <summary>Returns the defaults for an unknown domain.</summary>
     public async ValueTask<DomainSettings> FindAsync(string domain, CancellationToken cancellationToken)
@@ -57,6 +57,7 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
     public Task SetDkimAsync(
         DomainId domain, string[]? algorithms, int? rotationDays, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(domain),
             async session =>
             {
                 var list = algorithms is null ? null : string.Join(',', algorithms);
@@ -71,12 +72,13 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
 
     public Task SetMtaStsAsync(DomainId domain, string? mode, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => SetAsync(session, domain, MtaStsMode, mode),
+            DirectoryScope.Of(domain), session => SetAsync(session, domain, MtaStsMode, mode),
             static changed => changed > 0 ? s_notice : default, cancellationToken);
 
     /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>. Null also ends the trust.</param>
     public Task SetRelayAsync(DomainRecord domain, string? relay, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(domain),
             async session => await SetRelayAsync(session, domain.Id, relay).ConfigureAwait(false)
                 + (relay is null ? await SetAsync(session, domain.Id, RelayTrust, null).ConfigureAwait(false) : 0),
             changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
@@ -84,7 +86,7 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
     /// <param name="networks">The value of <see cref="DomainRecord.TrustedServers"/>.</param>
     public Task SetTrustAsync(DomainRecord domain, string? networks, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => SetAsync(session, domain.Id, RelayTrust, networks),
+            DirectoryScope.Of(domain), session => SetAsync(session, domain.Id, RelayTrust, networks),
             changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
 
     public static ValueTask<int> SetRelayAsync(ISqlSession session, DomainId domain, string? relay) =>

@@ -50,6 +50,7 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
 
     public Task SetAsync(TenantId tenant, FolderExpiryDays days, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             session => days == FolderExpiryDays.Off
                 ? session.RunAsync("DELETE FROM tenant_expiry WHERE tenant = $1", tenant.Value)
                 : session.RunAsync(

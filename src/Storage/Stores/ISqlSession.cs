@@ -24,7 +24,7 @@ internal readonly record struct SqlColumn(string Name, Array Values);
 /// <remarks>
 /// Parameters are $1, $2 and so on. A value is a long, int, bool, string, byte[] or null. Sums must be cast to bigint.
 /// Two PostgreSQL forms are translated for SQLite: <c>= ANY ($1)</c>, which takes a long[] or a string[], and
-/// <c>FOR UPDATE [SKIP LOCKED]</c>, which SQLite does not need because it has a single writer. To filter many rows by a
+/// row locks like <c>FOR UPDATE</c>, which SQLite does not need with its single writer. To filter many rows by a
 /// large array, write <c>= ANY (SELECT unnest($1))</c>, for which PostgreSQL builds a hash table. To join an
 /// array, write <c>WITH n (name) AS (SELECT unnest($1))</c>.
 /// </remarks>
@@ -32,6 +32,19 @@ internal interface ISqlSession
 {
     /// <returns>The number of rows that were changed.</returns>
     ValueTask<int> RunAsync(string sql, params object?[] values);
+
+    /// <summary>Runs the statement for each row of values, in order. PostgreSQL gets many in one round trip.</summary>
+    /// <returns>The number of rows that each run has changed.</returns>
+    async ValueTask<List<int>> RunEachAsync(string sql, IEnumerable<object?[]> rows)
+    {
+        List<int> changed = [];
+        foreach (var values in rows)
+        {
+            changed.Add(await RunAsync(sql, values).ConfigureAwait(false));
+        }
+
+        return changed;
+    }
 
     ValueTask<ImmutableArray<T>> ListAsync<T>(string sql, Func<ISqlRow, T> read, params object?[] values);
 

@@ -44,9 +44,11 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
     public Task AddAsync(
         (Invitee Person, byte[] Hash)[] invitations, DateTimeOffset expires, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.OfLogin([.. invitations.Select(static one => one.Person.LoginId)]),
             session => InsertAsync(session, invitations, expires), static _ => default, cancellationToken);
 
     public Task<DirectoryChange> RemoveAsync(AccountId user, CancellationToken cancellationToken) => engine.ChangeAsync(
+        DirectoryScope.OfLogin(user.Value),
         default(ChangeNotice), session => session.ChangeRowAsync("DELETE FROM invitation WHERE owner = $1", user.Value),
         cancellationToken);
 
@@ -58,7 +60,7 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> AcceptAsync(
         Invitee person, byte[] hash, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(person.User?.DomainName),
+            DirectoryScope.OfLogin(person.LoginId), new ChangeNotice(person.User?.DomainName),
             async session =>
             {
                 var isSet = await FindAsync(session, hash).ConfigureAwait(false) is not null && (person.User is { } user

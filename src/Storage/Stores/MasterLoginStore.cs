@@ -20,7 +20,7 @@ internal sealed class MasterLoginStore(ISqlEngine engine)
     /// <summary>Granting also revokes an open invitation, because the help desk may hold its link.</summary>
     public Task<DirectoryChange> SetAsync(AccountRecord user, bool isMaster, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             async session =>
             {
                 if (isMaster)

@@ -32,12 +32,12 @@ internal sealed class MoveStore : IDisposable
     public Task SetAsync(IReadOnlyList<AccountRecord> users, MoveState state, CancellationToken cancellationToken)
     {
         long[] ids = [.. users.Select(static user => user.Id.Value)];
-        var domain = users.All(user => user.Domain == users[0].Domain) ? users[0].DomainName : "";
         return _engine.ChangeAsync(
+            DirectoryScope.Of(users),
             session => state == MoveState.None
                 ? session.RunAsync("DELETE FROM user_move WHERE mailbox = ANY ($1)", ids)
                 : session.RunAsync(Set, ids, (long)state),
-            _ => new ChangeNotice(domain, Limits: true), cancellationToken);
+            _ => ChangeNotice.Of(users.Select(static user => user.DomainName), limits: true), cancellationToken);
     }
 
     /// <summary>Returns the ids of those users who have logged in on this server.</summary>

@@ -35,13 +35,13 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<DirectoryChange> SetForeignHashAsync(
         AccountRecord account, string hash, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             session => session.ChangeRowAsync(SetForeignHash, hash, account.Id.Value), cancellationToken);
 
     public Task<DirectoryChange> AddAppPasswordAsync(
         AccountRecord account, AppPassword password, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             async session =>
             {
                 if (await LockAsync(session, account).ConfigureAwait(false) is not { } current
@@ -60,7 +60,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<DirectoryChange> RemoveAppPasswordAsync(
         AccountRecord account, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             async session =>
             {
                 if (await LockAsync(session, account).ConfigureAwait(false) is not { } current)
@@ -74,13 +74,14 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
             },
             cancellationToken);
 
-    // Logins are frequent, so this locks only the account's row and not the whole directory.
+    // Logins are frequent, so this locks only the account's row and holds no connection to wait for it.
+    // The next login notes a use that has failed.
     public Task NoteAppPasswordUseAsync(
         AccountId account, int number, DateTimeOffset now, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>
                 await session.FindAsync(
-                    "SELECT app_passwords FROM account WHERE id = $1 AND app_passwords IS NOT NULL FOR UPDATE",
+                    "SELECT app_passwords FROM account WHERE id = $1 AND app_passwords IS NOT NULL FOR UPDATE NOWAIT",
                     static row => row.Text(0), account.Value).ConfigureAwait(false) is { } json
                 && SavedAppPasswords.WithUse(json, number, now) is { } noted
                 && await session.RunAsync("UPDATE account SET app_passwords = $1 WHERE id = $2", noted, account.Value)
@@ -89,9 +90,10 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
 
     public Task<ImportResult> ImportAsync(DirectoryImport import, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            session => UserImport.RunAsync(session, import, time.GetUtcNow()),
+            UserImport.ScopeOf(import), session => UserImport.RunAsync(session, import, time.GetUtcNow()),
             result => !result.Faults.IsEmpty || import.IsDryRun ? default
-                : new ChangeNotice("", Limits: import.Users.Any(static user => user.StorageOctets is not null)),
+                : ChangeNotice.Of(
+                    UserImport.DomainsOf(import), import.Users.Any(static user => user.StorageOctets is not null)),
                 cancellationToken);
 
     /// <summary>

@@ -98,11 +98,12 @@ internal sealed class QuarantineStore(ISqlEngine engine)
     /// <param name="rule">Null turns the quarantine off.</param>
     public Task SetRuleAsync(TenantId tenant, QuarantineRule? rule, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             session => rule is null ? session.RunAsync("DELETE FROM tenant_quarantine WHERE tenant = $1", tenant.Value)
                 : session.RunAsync(
                     SetRule, tenant.Value, (long)rule.KeepFor.TotalMilliseconds, rule.ForUsers ? 1L : 0L,
                     rule.HasDigest ? 1L : 0L),
-            static changed => changed > 0 ? new ChangeNotice("") : default, cancellationToken);
+            static changed => changed > 0 ? ChangeNotice.Settings with { Limits = true } : default, cancellationToken);
 
     public Task AddAsync(IReadOnlyList<QuarantineEntry> entries, CancellationToken cancellationToken)
     {

@@ -36,7 +36,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     public Task<DirectoryChange> ChangeAsync(
         LimitTarget target, Func<MailboxLimits, MailboxLimits> change, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(null, Limits: true),
+            ScopeOf(target), new ChangeNotice(null, Limits: true),
             async session =>
             {
                 if (await FindAsync(session, target).ConfigureAwait(false) is not { } found)
@@ -83,6 +83,14 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         MailboxId mailbox, DateTimeOffset before, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => RetentionReads.ListExpiredAsync(session, mailbox, before, limit), cancellationToken);
+
+    private static DirectoryScope ScopeOf(LimitTarget target) => target switch
+    {
+        LimitTarget.Tenant tenant => DirectoryScope.OfTenant(tenant.Name),
+        LimitTarget.Domain domain => DirectoryScope.OfDomain(domain.Name),
+        LimitTarget.Account account => DirectoryScope.OfDomain(account.DomainName),
+        _ => DirectoryScope.OfLogin(((LimitTarget.Mailbox)target).Id.Value),
+    };
 
     /// <summary>Each query selects the target's name, then the limits of each level from the tenant down.</summary>
     private static ValueTask<LimitLevels?> FindAsync(ISqlSession session, LimitTarget target) => target switch

@@ -8,15 +8,13 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal static class RemovedAccounts
 {
-    // The id in the folded name keeps removed accounts of the same name apart.
+    // The id in the folded name keeps removed accounts of the same name apart. A user's forwarding is an alias with
+    // the user's name.
     private const string Hide =
-        "UPDATE account SET removed = $2, removed_from = $3, removed_forwarding = NULL, domain = -domain, "
-        + "tenant = -tenant, folded = folded || '/' || id WHERE id = ANY ($1)";
-
-    // A user's forwarding is an alias with the user's name.
-    private const string ListForwarding =
-        "SELECT a.id, a.folded, t.target FROM account a JOIN alias_target t ON t.domain = a.domain "
-        + "AND t.folded = a.folded WHERE a.id = ANY ($1) ORDER BY a.id, t.position";
+        "UPDATE account SET removed = $2, removed_from = $3, removed_forwarding = (SELECT string_agg(t.target, $4 "
+        + "ORDER BY t.position) FROM alias_target t WHERE t.domain = account.domain AND t.folded = account.folded), "
+        + "domain = -domain, tenant = -tenant, folded = folded || '/' || id WHERE id = ANY ($1) "
+        + "RETURNING CASE WHEN removed_forwarding IS NOT NULL THEN folded END";
 
     private const string Find =
         "SELECT id, -domain, local_part, removed_forwarding FROM account WHERE removed >= 0 AND removed_from = $1 "
@@ -38,16 +36,15 @@ internal static class RemovedAccounts
     {
         foreach (var batch in accounts.Chunk(DirectoryInserts.BatchRows))
         {
-            var targets = await session.ListAsync(
-                ListForwarding, static row => (Account: (Id: row.Number(0), Name: row.Text(1)), Target: row.Text(2)),
-                batch).ConfigureAwait(false);
-            _ = await session.RunAsync(Hide, batch, removed, Folded.Domain(domain.Name)).ConfigureAwait(false);
-            foreach (var forwarding in targets.GroupBy(static row => row.Account, static row => row.Target))
+            var hidden = await session.ListAsync(
+                Hide, static row => row.TextOrNull(0), batch, removed, Folded.Domain(domain.Name), "\n")
+                .ConfigureAwait(false);
+            string[] forwarding = [.. hidden.OfType<string>().Select(static name => name[..name.LastIndexOf('/')])];
+            foreach (var table in forwarding.Length > 0 ? (string[])["alias_target", "alias"] : [])
             {
                 _ = await session.RunAsync(
-                    "UPDATE account SET removed_forwarding = $2 WHERE id = $1", forwarding.Key.Id,
-                    string.Join('\n', forwarding)).ConfigureAwait(false);
-                _ = await session.DeleteAliasAsync(domain.Id, forwarding.Key.Name).ConfigureAwait(false);
+                    $"DELETE FROM {table} WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value, forwarding)
+                    .ConfigureAwait(false);
             }
         }
     }
@@ -62,7 +59,8 @@ internal static class RemovedAccounts
     {
         var name = Folded.LocalPart(localPart);
         if (await session.FindDomainAsync(domainName).ConfigureAwait(false) is not { } domain
-            || await session.FindAsync(Find, Read, Folded.Domain(domainName), name, -domain.Tenant.Value)
+            || await session.FindAsync(
+                Find + " FOR UPDATE", Read, Folded.Domain(domainName), name, -domain.Tenant.Value)
                 .ConfigureAwait(false) is not { } account)
         {
             return DirectoryChange.NotFound;

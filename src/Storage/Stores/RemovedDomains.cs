@@ -103,8 +103,10 @@ internal static class RemovedDomains
                 : ""),
             static row => row.Text(0), hidden, visible);
 
+    /// <summary>The row has no tenant, so its own lock orders a restore and the sweeper.</summary>
     private static ValueTask<string?> FindNameAsync(ISqlSession session, long removed) =>
-        session.FindAsync("SELECT ascii_name FROM removed_domain WHERE id = $1", static row => row.Text(0), removed);
+        session.FindAsync(
+            "SELECT ascii_name FROM removed_domain WHERE id = $1 FOR UPDATE", static row => row.Text(0), removed);
 
     private static object Hidden(DomainTable table, long id, string name) => table.Domain(-id, HiddenName(id, name));
 

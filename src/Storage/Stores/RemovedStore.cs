@@ -93,12 +93,13 @@ internal sealed class RemovedStore(
     public Task<DirectoryChange> RestoreAccountAsync(
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain, Limits: true),
+            DirectoryScope.OfDomain(domain), new ChangeNotice(domain, Limits: true),
             session => RemovedAccounts.RestoreAsync(session, localPart, domain, RemovalTime), cancellationToken);
 
     public async Task<int> EraseAccountsAsync(string localPart, string domain, CancellationToken cancellationToken)
     {
         var accounts = await engine.ChangeAsync(
+            DirectoryScope.OfDomain(domain),
             session => session.NumbersAsync(
                 MarkErasing, Folded.Domain(domain), Folded.LocalPart(localPart), AccountEraser.Erasing),
             static _ => default, cancellationToken).ConfigureAwait(false);
@@ -122,6 +123,7 @@ internal sealed class RemovedStore(
         if (await FindAsync(FindDueDomain).ConfigureAwait(false) is { } domain)
         {
             _ = await engine.ChangeAsync(
+                DirectoryScope.Host,
                 session => RemovedDomains.EraseAsync(session, domain), static _ => default, cancellationToken)
                 .ConfigureAwait(false);
             return true;
@@ -174,6 +176,7 @@ internal sealed class RemovedStore(
         CancellationToken cancellationToken)
     {
         var (change, accounts) = await engine.ChangeAsync(
+            DirectoryScope.OfDomain(domain),
             remove, result => result.Change == DirectoryChange.Done ? new(domain, Limits: true) : default,
             cancellationToken).ConfigureAwait(false);
         if (!KeepsAccounts)

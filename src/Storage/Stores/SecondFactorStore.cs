@@ -50,6 +50,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     public async Task<DirectoryChange> ChangeAsync(
         long owner, Func<ImmutableArray<FactorRow>, IEnumerable<FactorRow>?> change,
         CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Change, string? Domain)>(
+        DirectoryScope.OfLogin(owner),
         async session =>
         {
             var account = owner > 0 ? await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false) : null;
@@ -113,6 +114,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     /// <returns>NotFound if the tenant is gone, or if it tries to change what the host has imposed.</returns>
     public Task<DirectoryChange> RequireAsync(
         TenantId tenant, bool isRequired, bool byHost, CancellationToken cancellationToken) => engine.ChangeAsync(
+        DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
         session => session.ChangeRowAsync(
             "UPDATE tenant SET requires_second_factor = $2 WHERE id = $1 AND requires_second_factor <= $3",
             tenant.Value, !isRequired ? 0L : byHost ? 2L : 1L, byHost ? 2L : 1L),

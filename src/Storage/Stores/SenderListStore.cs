@@ -83,6 +83,7 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     {
         var (table, column, id) = OwnerColumnOf(owner);
         var result = await engine.ChangeAsync<(DirectoryChange Change, bool IsFirst)>(
+            owner.IsTenant ? new() { Tenants = [id] } : DirectoryScope.OfLogin(id),
             async session =>
             {
                 if (await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", id).ConfigureAwait(false)

@@ -12,6 +12,14 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
 {
     public static SendingOwner Host { get; } = new(SendingLevel.Host, 0L);
 
+    public DirectoryScope Scope => Level switch
+    {
+        SendingLevel.Tenant => DirectoryScope.Of(new TenantId((long)Key)),
+        SendingLevel.Domain => DirectoryScope.Of(new DomainId((long)Key)),
+        SendingLevel.User => DirectoryScope.OfLogin((long)Key),
+        _ => DirectoryScope.Host,
+    };
+
     /// <summary>The table of the settings, and its column for the owner.</summary>
     public (string Table, string Column) Location => Level switch
     {
@@ -69,7 +77,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     /// <returns>NotFound if the owner or a pool is gone, and Conflict if there are too many destinations.</returns>
     public Task<DirectoryChange> SetAsync(
         SendingOwner of, IReadOnlyDictionary<string, string?> values, CancellationToken cancellationToken) =>
-        _engine.ChangeAsync(Notice, session => SetAsync(session, of, values), cancellationToken);
+        _engine.ChangeAsync(
+            of.Scope, Notice, session => SetAsync(session, of, values), cancellationToken);
 
     public ValueTask<ImmutableArray<SendAsGrant>> ListGrantsAsync(
         AccountId user, CancellationToken cancellationToken) => _engine.ReadAsync(
@@ -82,7 +91,7 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     public Task<DirectoryChange> AddGrantAsync(
         AccountId user, SendAsGrant grant, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
-            Notice,
+            DirectoryScope.OfLogin(user.Value), Notice,
             async session =>
             {
                 if (await session.NumberAsync(
@@ -102,7 +111,7 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     public Task<DirectoryChange> RemoveGrantAsync(
         AccountId user, string address, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
-            Notice,
+            DirectoryScope.OfLogin(user.Value), Notice,
             session => session.ChangeRowAsync(
                 "DELETE FROM send_as WHERE account = $1 AND address = $2", user.Value, address),
             cancellationToken);

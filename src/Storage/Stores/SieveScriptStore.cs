@@ -143,6 +143,7 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
         SieveOwner owner, Func<ISqlSession, ImmutableArray<SieveScriptInfo>, ValueTask<SieveOutcome>> change,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            owner.Level == SieveLevel.User ? DirectoryScope.OfLogin(owner.Id) : new() { Tenants = [owner.Id] },
             async session => await ExistsAsync(session, owner).ConfigureAwait(false)
                 ? await change(session, await ListAsync(session, owner).ConfigureAwait(false)).ConfigureAwait(false)
                 : ScriptRules.NotFound,

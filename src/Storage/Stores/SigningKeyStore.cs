@@ -30,6 +30,7 @@ internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets
     {
         var stored = secrets.Protect(SecretColumns.DkimKey, key.PrivateKey.Span);
         return await engine.ChangeAsync(
+            DirectoryScope.OfDomain(key.Domain), ChangeNotice.Settings,
             async session =>
             {
                 var domain = DomainName.ToAscii(key.Domain);
@@ -55,12 +56,12 @@ internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets
     public Task<DirectoryChange> SetActiveAsync(
         string domain, string selector, bool isActive, CancellationToken cancellationToken) =>
         ChangeAsync(
-            "UPDATE signing_key SET is_active = $3 WHERE domain = $1 AND selector = $2", cancellationToken,
+            domain, "UPDATE signing_key SET is_active = $3 WHERE domain = $1 AND selector = $2", cancellationToken,
             DomainName.ToAscii(domain), Selector(selector), isActive ? 1L : 0L);
 
     public Task<DirectoryChange> RemoveAsync(string domain, string selector, CancellationToken cancellationToken) =>
         ChangeAsync(
-            "DELETE FROM signing_key WHERE domain = $1 AND selector = $2", cancellationToken,
+            domain, "DELETE FROM signing_key WHERE domain = $1 AND selector = $2", cancellationToken,
             DomainName.ToAscii(domain), Selector(selector));
 
     private static ValueTask<ImmutableArray<SigningKey>> ListAsync(ISqlSession session, string domain) =>
@@ -88,6 +89,8 @@ internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets
     }
 
     private Task<DirectoryChange> ChangeAsync(
-        string sql, CancellationToken cancellationToken, params object[] values) =>
-        engine.ChangeAsync(session => session.ChangeRowAsync(sql, values), cancellationToken);
+        string domain, string sql, CancellationToken cancellationToken, params object[] values) =>
+        engine.ChangeAsync(
+            DirectoryScope.OfDomain(domain), ChangeNotice.Settings,
+            session => session.ChangeRowAsync(sql, values), cancellationToken);
 }

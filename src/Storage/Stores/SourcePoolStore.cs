@@ -64,7 +64,7 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     /// <summary>Adds a pool, or replaces its addresses.</summary>
     /// <returns>Conflict if all pools together would have too many addresses.</returns>
     public Task<DirectoryChange> SetAsync(SourcePool pool, CancellationToken cancellationToken) => engine.ChangeAsync(
-        SendingStore.Notice,
+        DirectoryScope.Host, SendingStore.Notice,
         async session =>
         {
             if (await session.NumberAsync("SELECT count(*) FROM source_address WHERE pool <> $1", pool.Name)
@@ -87,7 +87,7 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
 
     /// <returns>Conflict if the pool is assigned.</returns>
     public Task<DirectoryChange> RemoveAsync(string pool, CancellationToken cancellationToken) => engine.ChangeAsync(
-        SendingStore.Notice,
+        DirectoryScope.All, SendingStore.Notice,
         async session =>
         {
             if (await session.NumberAsync(CountAssignments, pool).ConfigureAwait(false) > 0)

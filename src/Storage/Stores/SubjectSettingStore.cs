@@ -25,6 +25,7 @@ internal sealed class SubjectSettingStore : IDisposable
         var sql = isOn ? "INSERT INTO tenant_trace (tenant) SELECT id FROM tenant WHERE id = $1 ON CONFLICT DO NOTHING"
             : "DELETE FROM tenant_trace WHERE tenant = $1";
         await _engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             session => session.RunAsync(sql, tenant.Value), static rows => new ChangeNotice(null, Limits: rows > 0),
             cancellationToken).ConfigureAwait(false);
     }

@@ -17,7 +17,7 @@ internal sealed class SuspensionStore(ISqlEngine engine)
     public Task<DirectoryChange> SetAsync(
         AccountRecord user, bool isSuspended, bool byHost, AuditEntry audit, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             async session =>
             {
                 if (await session.ListAsync(

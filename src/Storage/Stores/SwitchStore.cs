@@ -24,7 +24,7 @@ internal sealed class SwitchStore(ISqlEngine engine)
         TenantId tenant, AccountRecord? user, Func<StoredSwitches, StoredSwitches> change,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user?.DomainName ?? ""),
+            DirectoryScope.Of(tenant), new ChangeNotice(user?.DomainName ?? ChangeTopic.Of(tenant)),
             async session =>
             {
                 if (await ReadAsync(session, tenant, user).ConfigureAwait(false) is not { } old)

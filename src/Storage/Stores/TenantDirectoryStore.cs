@@ -83,7 +83,7 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetAsync(
         TenantId tenant, string settings, byte[]? bindPassword, byte[]? clientKey, TimeSpan? interval,
         CancellationToken cancellationToken) => engine.ChangeAsync(
-            new ChangeNotice(""),
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
             session => session.ChangeRowAsync(Upsert, tenant.Value, settings, bindPassword, After(interval), clientKey),
             cancellationToken);
 
@@ -91,7 +91,7 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
     public async Task<DirectoryChange> RemoveAsync(TenantId tenant, CancellationToken cancellationToken)
     {
         var change = await engine.ChangeAsync(
-            new ChangeNotice(""),
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
             async session =>
             {
                 _ = await session.RunAsync(

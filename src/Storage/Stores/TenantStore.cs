@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -44,6 +45,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
 
     public Task<DirectoryChange> AddAsync(string name, TenantTerms terms, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.OfTenant(name).Adding(), default(ChangeNotice),
             async session =>
             {
                 if (await FindAsync(session, name).ConfigureAwait(false) is not null)
@@ -60,6 +62,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     public Task<DirectoryChange> ChangeAsync(
         string name, Func<TenantTerms, TenantTerms> change, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.OfTenant(name), default(ChangeNotice),
             async session =>
             {
                 if (await FindAsync(session, name).ConfigureAwait(false) is not { } found)
@@ -68,12 +71,14 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                 }
 
                 await SetAsync(session, name, change(found.Terms)).ConfigureAwait(false);
+                DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
                 return DirectoryChange.Done;
             },
             cancellationToken);
 
     public Task<DirectoryChange> RemoveAsync(string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.OfTenant(name), default(ChangeNotice),
             async session =>
             {
                 if (await FindAsync(session, name).ConfigureAwait(false) is not { } found)
@@ -97,6 +102,8 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                 }
 
                 _ = await session.RunAsync(TenantSql.Remove, found.Id.Value).ConfigureAwait(false);
+                DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
+                DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(found.Id)));
                 return DirectoryChange.Done;
             },
             cancellationToken);

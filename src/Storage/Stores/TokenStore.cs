@@ -51,7 +51,7 @@ internal sealed class TokenStore(ISqlEngine engine)
     /// <returns>Conflict if the tenant has too many tokens.</returns>
     public Task<DirectoryChange> AddAsync(TokenRow row, byte[] digest, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            default(ChangeNotice),
+            DirectoryScope.Of(row.Tenant), default(ChangeNotice),
             async session =>
                 await session.NumberAsync("SELECT count(*) FROM api_token WHERE tenant = $1", row.Tenant?.Value ?? 0)
                     .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict

@@ -19,6 +19,12 @@ internal sealed class TwoFormDirectory(IDirectoryStore store) : IDirectoryStore
         remove => store.Changed -= value;
     }
 
+    event Action<string> IDirectoryStore.Noticed
+    {
+        add => store.Noticed += value;
+        remove => store.Noticed -= value;
+    }
+
     public ValueTask<TenantRecord?> FindTenantAsync(TenantId tenant, CancellationToken cancellationToken) =>
         store.FindTenantAsync(tenant, cancellationToken);
 

@@ -15,6 +15,26 @@ internal static class UserImport
         + "display_name = coalesce($10, display_name), folded_name = coalesce($11, folded_name), "
         + "storage_octets = coalesce(storage_octets, $9) WHERE domain = $7 AND folded = $8";
 
+    /// <summary>Returns the domains in the order of their first lines.</summary>
+    public static string[] DomainsOf(DirectoryImport import) =>
+    [
+        .. import.Users.Select(static user => (user.Line, user.Domain))
+            .Concat(import.Aliases.Select(static alias => (alias.Line, alias.Domain)))
+            .DistinctBy(static one => one.Domain).OrderBy(static one => one.Line).Select(static one => one.Domain),
+    ];
+
+    /// <summary>An import that names no tenant may add one with the name of its first domain.</summary>
+    public static DirectoryScope ScopeOf(DirectoryImport import)
+    {
+        var domains = DomainsOf(import);
+        var scope = import.ConfinedTo is { } own ? DirectoryScope.Of(own) : new()
+        {
+            DomainNames = domains,
+            TenantNames = [import.Tenant ?? domains.FirstOrDefault(""), .. import.Owners?.Values.AsEnumerable() ?? []],
+        };
+        return import.IsDryRun ? scope : scope.Adding(import.Users.Length);
+    }
+
     public static async ValueTask<ImportResult> RunAsync(
         ISqlSession session, DirectoryImport import, DateTimeOffset now)
     {

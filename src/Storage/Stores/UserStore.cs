@@ -6,31 +6,30 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Stores the names of users, and passwords that may have to be changed at the next login.</summary>
 internal sealed class UserStore(ISqlEngine engine)
 {
+    private const string SetKeys =
+        "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL, "
+        + "must_change_password = $5, credential_version = credential_version + 1 "
+        + "WHERE id = $6 AND tenant = $7 AND credential_version = $8";
+
     /// <returns>False if the user's tenant or credentials have changed since the user was read.</returns>
     public static async ValueTask<bool> TrySetKeysAsync(
         ISqlSession session, AccountRecord user, ScramKeys keys, bool mustChange) =>
-        await session.RunAsync(
-            "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL, "
-            + "must_change_password = $5, credential_version = credential_version + 1 "
-            + "WHERE id = $6 AND tenant = $7 AND credential_version = $8",
-            keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(),
-            mustChange ? 1 : 0, user.Id.Value, user.Tenant.Value, user.CredentialVersion).ConfigureAwait(false) > 0;
+        await session.RunAsync(SetKeys, Values(user, keys, mustChange)).ConfigureAwait(false) > 0;
 
     /// <param name="written">Is called before the commit, for each user whose password was set.</param>
     public Task SetKeysAsync(
         (AccountRecord User, ScramKeys Keys)[] passwords, bool mustChange, Action<AccountRecord> written,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(
-                passwords.Select(static one => one.User.DomainName).Distinct().ToArray() is [var only] ? only : ""),
+            DirectoryScope.Of(passwords.Select(static one => one.User)),
+            ChangeNotice.Of(passwords.Select(static one => one.User.DomainName)),
             async session =>
             {
-                foreach (var (user, keys) in passwords)
+                var changed = await session.RunEachAsync(
+                    SetKeys, passwords.Select(one => Values(one.User, one.Keys, mustChange))).ConfigureAwait(false);
+                foreach (var (user, _) in passwords.Where((_, index) => changed[index] > 0))
                 {
-                    if (await TrySetKeysAsync(session, user, keys, mustChange).ConfigureAwait(false))
-                    {
-                        written(user);
-                    }
+                    written(user);
                 }
 
                 return DirectoryChange.Done;
@@ -39,7 +38,7 @@ internal sealed class UserStore(ISqlEngine engine)
 
     public Task<DirectoryChange> SetNameAsync(AccountRecord user, string? name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             session => session.ChangeRowAsync(
                 "UPDATE account SET display_name = $3, folded_name = $4 WHERE id = $1 AND tenant = $2", user.Id.Value,
                 user.Tenant.Value, name, Folded.Person(name)),
@@ -48,7 +47,7 @@ internal sealed class UserStore(ISqlEngine engine)
     /// <summary>Ends the user's console sessions too, so that a new password needs the present one.</summary>
     public Task<DirectoryChange> RequireChangeAsync(AccountRecord user, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             async session =>
             {
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
@@ -58,4 +57,10 @@ internal sealed class UserStore(ISqlEngine engine)
                     user.Tenant.Value).ConfigureAwait(false);
             },
             cancellationToken);
+
+    private static object?[] Values(AccountRecord user, ScramKeys keys, bool mustChange) =>
+    [
+        keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(), mustChange ? 1 : 0,
+        user.Id.Value, user.Tenant.Value, user.CredentialVersion,
+    ];
 }

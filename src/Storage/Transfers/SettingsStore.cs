@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
@@ -38,9 +39,11 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
         ImportTarget target, IReadOnlyList<SettingsEntry> entries, WriteOptions options,
         Action<List<SettingNote>> committing, CancellationToken cancellationToken)
     {
+        var notice = ChangeNotice.Of(
+            entries.Select(entry => entry.Domain ?? ChangeTopic.Of(target.Id)).Append(ChangeTopic.Settings), true);
         return options.IsDryRun ? engine.ReadAsync(RunAsync, cancellationToken).AsTask() : engine.ChangeAsync(
-            RunAsync, static notes => notes.Exists(static note => note.Problem is null)
-                ? ChangeNotice.Everything : default,
+            DirectoryScope.Of(target.Id), RunAsync,
+            notes => notes.Exists(static note => note.Problem is null) ? notice : default,
             cancellationToken);
 
         async ValueTask<List<SettingNote>> RunAsync(ISqlSession session)

@@ -126,7 +126,7 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
             throw new NotSupportedException();
 
         public Task<T> ChangeAsync<T>(
-            Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+            DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
             CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }

@@ -250,7 +250,7 @@ internal sealed class AcmeRig : IAsyncDisposable
             inner.WriteAsync(write, cancellationToken);
 
         public Task<T> ChangeAsync<T>(
-            Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
-            CancellationToken cancellationToken) => inner.ChangeAsync(change, notice, cancellationToken);
+            DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+            CancellationToken cancellationToken) => inner.ChangeAsync(scope, change, notice, cancellationToken);
     }
 }

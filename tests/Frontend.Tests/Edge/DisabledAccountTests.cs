@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
@@ -65,6 +66,24 @@ public sealed class DisabledAccountTests(RunningNode node) : IClassFixture<Runni
         Assert.StartsWith("+OK", await bystander.AskAsync("NOOP"), StringComparison.Ordinal);
         var bob = await node.Node.Store.Directory.FindAccountAsync("bob", _domain, Token);
         Assert.Equal(0, (await node.Node.Store.Directory.TotalsAsync(bob!.Id.Mailbox, Token))!.Messages);
+    }
+
+    [Fact]
+    public async Task A_session_checks_its_login_only_after_a_change_in_its_own_tenant()
+    {
+        var (store, watch) = (node.Node.Store, node.Node.Services.GetRequiredService<LoginWatch>());
+        await AddUsersAsync();
+        var ann = (await store.Directory.FindAccountAsync("ann", _domain, Token))!;
+        var login = new ConnectionLogin(new(ann.Id, ann.Tenant, ann.Address), "imap");
+        Assert.Null(await watch.CheckAsync(login));
+
+        await store.Directory.AddDomainAsync("newcomer", "newcomer.test", Token);
+        await store.Tenants.ChangeAsync("newcomer", terms => terms with { IsSuspended = true }, Token);
+        await store.Directory.RemoveDomainAsync("newcomer.test", withUsers: true, Token);
+        Assert.False(watch.IsCheckDue(login, isCommand: true));
+
+        await ChangeAsync("suspend tenant");
+        Assert.True(watch.IsCheckDue(login, isCommand: true));
     }
 
     private async Task AddUsersAsync()

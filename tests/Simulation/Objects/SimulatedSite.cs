@@ -42,7 +42,8 @@ internal sealed class SimulatedSite(
         order.RequestAsync(this, () => SqliteSqlEngine.Completed(write(this)));
 
     public Task<T> ChangeAsync<T>(
-        Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice, CancellationToken cancellationToken) =>
+        DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+        CancellationToken cancellationToken) =>
         WriteAsync(change, cancellationToken);
 
     public ValueTask<int> RunAsync(string sql, params object?[] values) =>

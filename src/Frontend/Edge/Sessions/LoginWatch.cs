@@ -19,6 +19,9 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
     /// <summary>The <see cref="LoginWatch"/> version of the last check. The first command is always checked.</summary>
     public long CheckedVersion { get; set; } = -1;
 
+    /// <summary>The slots of the user's domain and tenant in <see cref="ChangeVersions"/>.</summary>
+    public (int Domain, int Tenant)? Slots { get; set; }
+
     /// <summary>Each check renews it, so that it follows a rehash of the same password.</summary>
     public PasswordStamp? Password { get; set; } = user.Password;
 
@@ -42,7 +45,7 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
 /// <summary>
 /// Ends the sessions of users who are suspended or removed, and those whose password was changed or revoked. After a
-/// change of the directory, made on any node, each session checks its user before it takes more input, and a
+/// change in its domain or tenant, on any node, a session checks its user before it takes more input, and a
 /// background pass finds the sessions that are silent. A session in another user's mailbox does not wait for the
 /// notice of a change, but reads its rights before every command (invariant I11).
 /// </summary>
@@ -62,12 +65,12 @@ internal sealed class LoginWatch : IDisposable
     private readonly IdleClock _connections;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
+    private readonly ChangeVersions _versions = new();
 
-    /// <summary>The folded names of changed domains; the empty name stands for all.</summary>
+    /// <summary>The folded names of changed domains, and topics; the empty name stands for all.</summary>
     private HashSet<string> _changed = [];
     private bool _isRunning;
     private bool _isDisposed;
-    private long _version;
 
     /// <param name="directory">Subscribed to the store first, so its cache is cleared before our handler runs.</param>
     public LoginWatch(
@@ -75,19 +78,19 @@ internal sealed class LoginWatch : IDisposable
         ILogger<LoginWatch> log)
     {
         (_directory, _store, _delegations, _connections, _log) = (directory, store, delegations, connections, log);
-        store.Changed += OnChanged;
+        store.Noticed += OnChanged;
     }
 
     /// <summary>Called by a session before it takes input. Costs one comparison while nothing changes.</summary>
     /// <param name="isCommand">False for the data of a message or literal, and if there is no input.</param>
     public bool IsCheckDue(ConnectionLogin? login, bool isCommand) => login is not null
-        && (login.CheckedVersion != Volatile.Read(ref _version)
+        && ((login.CheckedVersion != _versions.Current && MayHaveChanged(login))
             || (isCommand && login is { IsDelegated: true, IsAccessFresh: false }));
 
     /// <returns>Why the session must end, or null. After an outage of the store, the pass checks again.</returns>
     public async ValueTask<ConnectionEndReason?> CheckAsync(ConnectionLogin login)
     {
-        (login.CheckedVersion, login.IsAccessFresh) = (Volatile.Read(ref _version), true);
+        (login.CheckedVersion, login.IsAccessFresh) = (_versions.Current, true);
         try
         {
             return await FindEndReasonAsync(login).ConfigureAwait(false);
@@ -101,7 +104,7 @@ internal sealed class LoginWatch : IDisposable
 
     public void Dispose()
     {
-        _store.Changed -= OnChanged;
+        _store.Noticed -= OnChanged;
         Volatile.Write(ref _isDisposed, true);
     }
 
@@ -149,10 +152,28 @@ internal sealed class LoginWatch : IDisposable
             ? null : ConnectionEndReason.AccessWithdrawn;
     }
 
-    private void OnChanged(string domain)
+    /// <summary>The rights of a delegated login may depend on any domain of its tenant.</summary>
+    private bool MayHaveChanged(ConnectionLogin login)
     {
-        Interlocked.Increment(ref _version);
-        Schedule(domain.Length == 0 ? "" : DomainName.Fold(domain));
+        if (login.IsDelegated || login.CheckedVersion < 0)
+        {
+            return true;
+        }
+
+        var (domain, tenant) = login.Slots ??= (
+            ChangeVersions.SlotOf(DomainOf(login.User.Address)),
+            ChangeVersions.SlotOf(ChangeTopic.Of(login.User.Tenant)));
+        return _versions.HasChanged(domain, login.CheckedVersion) || _versions.HasChanged(tenant, login.CheckedVersion);
+    }
+
+    private void OnChanged(string name)
+    {
+        if (ChangeTopic.ConcernsUsers(name))
+        {
+            var folded = ChangeTopic.IsTopic(name) ? name : DomainName.Fold(name);
+            _versions.Add(folded);
+            Schedule(folded);
+        }
     }
 
     private void Schedule(string domain)
@@ -205,7 +226,10 @@ internal sealed class LoginWatch : IDisposable
                     EdgeLog.LoginCheckFailed(_log, failure);
                 }
 
-                Schedule("");
+                foreach (var domain in domains)
+                {
+                    Schedule(domain);
+                }
             }
 
             await Task.Delay(pause, time).ConfigureAwait(false);
@@ -215,6 +239,7 @@ internal sealed class LoginWatch : IDisposable
     private async Task EndSessionsAsync(HashSet<string> domains)
     {
         var isAll = domains.Contains("");
+        var named = domains.Select(ChangeTopic.TenantOf).ToHashSet();
         HashSet<TenantId?>? tenants = null;
         foreach (var connection in _connections.Connections())
         {
@@ -224,7 +249,7 @@ internal sealed class LoginWatch : IDisposable
             }
 
             var hasAccess = login.StillHasAccess;
-            var isConcerned = isAll || domains.Contains(DomainOf(user.Address))
+            var isConcerned = isAll || named.Contains(user.Tenant) || domains.Contains(DomainOf(user.Address))
                 || (user.Delegation is { } other && domains.Contains(DomainOf(other.Address)));
             if (!isConcerned && (login.IsDelegated || hasAccess is not null))
             {
@@ -247,7 +272,7 @@ internal sealed class LoginWatch : IDisposable
     private async ValueTask<HashSet<TenantId?>> FindTenantsAsync(HashSet<string> domains)
     {
         HashSet<TenantId?> tenants = [];
-        foreach (var domain in domains)
+        foreach (var domain in domains.Where(static name => !ChangeTopic.IsTopic(name)))
         {
             tenants.Add(await _directory.FindTenantAsync(domain, CancellationToken.None).ConfigureAwait(false));
         }

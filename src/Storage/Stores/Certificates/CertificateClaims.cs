@@ -100,7 +100,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
         step.Obtained is null
             ? engine.WriteAsync(session => FinishAsync(session, row, step, now), cancellationToken)
             : engine.ChangeAsync(
-                session => FinishAsync(session, row, step, now),
+                DirectoryScope.Host with { Domains = [row.Id.Domain] }, session => FinishAsync(session, row, step, now),
                 isSaved => isSaved ? new ChangeNotice(row.Id.Subject) : default, cancellationToken);
 
     private static async ValueTask<bool> FinishAsync(

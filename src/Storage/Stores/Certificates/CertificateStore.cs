@@ -91,6 +91,7 @@ internal sealed class CertificateStore(ISqlEngine engine)
     private Task<bool> WakeAsync(
         string sql, CertificateId id, DateTimeOffset now, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Host with { Domains = [id.Domain] },
             async session =>
             {
                 var at = now.ToUnixTimeMilliseconds();

@@ -10,6 +10,8 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
 
     private const string Changed = "SELECT id FROM changed_domain ORDER BY id LIMIT $1";
 
+    private const string Present = "SELECT id FROM domain WHERE id = ANY ($1)";
+
     private const string Missing =
         "SELECT id, folded FROM domain d WHERE id = ANY ($1) AND NOT EXISTS "
         + "(SELECT 1 FROM certificate c WHERE c.domain = d.id AND c.folded = d.folded)";
@@ -41,9 +43,9 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
             return false;
         }
 
-        _ = await engine.ChangeAsync(session => FollowAsync(session, now), static name => new(name), cancellationToken)
+        return await engine.ChangeAsync(
+            DirectoryScope.Host, session => FollowAsync(session, now), static _ => default, cancellationToken)
             .ConfigureAwait(false);
-        return true;
     }
 
     /// <summary>Records that this node uses these names, and deletes what no node needs any more.</summary>
@@ -52,6 +54,7 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
         IReadOnlyList<string> names, DateTimeOffset now, DateTimeOffset unusedBefore,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Host,
             async session =>
             {
                 var at = now.ToUnixTimeMilliseconds();
@@ -79,10 +82,13 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
             "SELECT subject FROM certificate WHERE domain = 0", static row => row.Text(0)),
         cancellationToken);
 
-    /// <returns>The domain of the change notice, or null if the listeners have nothing to drop.</returns>
-    private static async ValueTask<string?> FollowAsync(ISqlSession session, DateTimeOffset now)
+    /// <summary>Skips the domains that are being renamed or removed. Their notices start the job again.</summary>
+    private static async ValueTask<bool> FollowAsync(ISqlSession session, DateTimeOffset now)
     {
         long[] ids = [.. await session.NumbersAsync(Changed, (long)BatchRows).ConfigureAwait(false)];
+        var present = await session.NumbersAsync(Present, ids).ConfigureAwait(false);
+        var held = await session.NumbersAsync(Present + " FOR KEY SHARE SKIP LOCKED", ids).ConfigureAwait(false);
+        ids = [.. ids.Except(present.Except(held))];
         var keyless = await session.RunAsync(ForgetKeyless, now.ToUnixTimeMilliseconds(), ids).ConfigureAwait(false);
         var dropped = await DropStaleAsync(session, ids).ConfigureAwait(false);
         var missing = await session.ListAsync(Missing, static row => (row.Number(0), row.Text(1)), ids)
@@ -93,11 +99,12 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
         }
 
         _ = await session.RunAsync("DELETE FROM changed_domain WHERE id = ANY ($1)", ids).ConfigureAwait(false);
-        return keyless > 0 ? "" : dropped;
+        DirectorySession.Announce(session, keyless > 0 || dropped ? ChangeNotice.Settings : default);
+        return ids.Length > 0;
     }
 
-    /// <returns>One of the subjects, for the change notice.</returns>
-    private static async ValueTask<string?> DropStaleAsync(ISqlSession session, long[] domains)
+    /// <returns>False if no row was stale.</returns>
+    private static async ValueTask<bool> DropStaleAsync(ISqlSession session, long[] domains)
     {
         var stale = await session.ListAsync(Stale, static row => new CertificateId(row.Number(0), row.Text(1)), domains)
             .ConfigureAwait(false);
@@ -127,7 +134,7 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
             }
         }
 
-        return stale.IsEmpty ? null : stale[0].Subject;
+        return !stale.IsEmpty;
     }
 
     private static async ValueTask DeleteAsync(ISqlSession session, CertificateId id)

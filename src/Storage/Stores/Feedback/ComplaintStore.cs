@@ -53,6 +53,7 @@ internal sealed class ComplaintStore : IDisposable
     public async Task<bool> AddAsync(
         AccountRecord user, BodyId message, string signer, int? holdAfter, DateTimeOffset now,
         CancellationToken cancellationToken) => (await _engine.ChangeAsync(
+        DirectoryScope.Of(user),
         async session =>
         {
             var time = now.ToUnixTimeMilliseconds();
@@ -74,6 +75,7 @@ internal sealed class ComplaintStore : IDisposable
     /// <returns>False if the user's mail is not held.</returns>
     public async Task<bool> ReleaseAsync(AccountId user, DateTimeOffset now, CancellationToken cancellationToken) =>
         await _engine.ChangeAsync(
+            DirectoryScope.OfLogin(user.Value),
             session => session.RunAsync(
                 "UPDATE complaint_hold SET is_held = 0, changed = $2 WHERE account = $1 AND is_held = 1", user.Value,
                 now.ToUnixTimeMilliseconds()),

@@ -49,6 +49,7 @@ internal sealed class JunkModelStore : IDisposable
     /// <summary>Opting out also deletes the lessons of the tenant's users. All nodes are notified.</summary>
     public Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             async session => !isOut
                 ? await session.RunAsync("DELETE FROM tenant_junk_opt_out WHERE tenant = $1", tenant.Value)
                     .ConfigureAwait(false)

@@ -51,6 +51,7 @@ internal sealed class GroupStore(ISqlEngine engine)
 
     public async Task<GroupOutcome> RemoveAsync(GroupRecord group, CancellationToken cancellationToken) =>
         (await engine.ChangeAsync<(GroupOutcome Outcome, ChangeNotice Notice)>(
+            DirectoryScope.Of(group.Tenant),
             async session =>
                 await session.RunAsync("DELETE FROM user_group WHERE id = $1", group.Id).ConfigureAwait(false) == 0
                     ? (GroupOutcome.NotFound, default)
@@ -166,6 +167,7 @@ internal sealed class GroupStore(ISqlEngine engine)
     private async Task<GroupOutcome> ChangeAsync(
         TenantId tenant, long id, GroupEdit edit, bool isNew, CancellationToken cancellationToken) =>
         (await engine.ChangeAsync<(GroupOutcome Outcome, ChangeNotice Notice)>(
+            DirectoryScope.Of(tenant),
             async session =>
             {
                 var addresses = await AddressesAsync(session, id).ConfigureAwait(false);

@@ -77,6 +77,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     public async ValueTask<GrantOutcome> ChangeAsync(
         MailboxId owner, SharedPart part, string identifier, RightsChange change) =>
         (await engine.ChangeAsync<(GrantOutcome Outcome, ChangeNotice Notice)>(
+            DirectoryScope.OfLogin(owner.Value),
             async session =>
             {
                 if (await session.FindAccountAsync(new AccountId(owner.Value)).ConfigureAwait(false) is not { } found)

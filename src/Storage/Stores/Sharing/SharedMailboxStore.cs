@@ -21,7 +21,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> AddAsync(
         DomainRecord domain, string localPart, string? name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(domain.Name),
+            DirectoryScope.Of(domain).Adding(1), new ChangeNotice(domain.Name),
             async session =>
             {
                 if (await session.FindDomainAsync(domain.Name).ConfigureAwait(false) is not { } found
@@ -53,7 +53,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetSharedAsync(
         AccountRecord account, bool isShared, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             async session =>
             {
                 var id = account.Id.Value;
@@ -75,7 +75,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetCopiesSentAsync(
         AccountRecord account, bool copiesSent, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
             session => session.ChangeRowAsync(
                 "UPDATE account SET copies_sent = $3 WHERE id = $1 AND tenant = $2", account.Id.Value,
                 account.Tenant.Value, copiesSent ? 1L : 0L),
@@ -92,6 +92,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
         for (var attempt = 0; outcome is null && attempt < LockAttemptsMax; attempt++)
         {
             outcome = await engine.ChangeAsync(
+                DirectoryScope.Of(owner),
                 TryAsync, done => done is null ? default : new ChangeNotice(owner.DomainName), cancellationToken)
                 .ConfigureAwait(false);
         }

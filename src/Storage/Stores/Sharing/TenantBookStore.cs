@@ -73,7 +73,7 @@ internal sealed class TenantBookStore(ISqlEngine engine)
 
     public Task<DirectoryChange> SwitchAsync(TenantId tenant, bool isOn, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            default(ChangeNotice),
+            DirectoryScope.Of(tenant), default(ChangeNotice),
             session => session.ChangeRowAsync(
                 "UPDATE tenant SET address_book = $2 WHERE id = $1", tenant.Value, isOn ? 1L : 0L),
             cancellationToken);

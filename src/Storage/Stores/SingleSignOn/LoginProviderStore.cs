@@ -41,6 +41,7 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
         var secret = provider.ClientSecret is { } text ? secrets.ProtectText(SecretColumns.ProviderSecret, text) : null;
         var tenant = provider.Tenant?.Value ?? 0;
         return engine.ChangeAsync(
+            DirectoryScope.Of(provider.Tenant), ChangeNotice.Of(provider.Tenant),
             async session =>
             {
                 if (tenant != 0 && await session.FindTenantAsync(new(tenant)).ConfigureAwait(false) is null)
@@ -66,6 +67,7 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
     /// <summary>Unlinks everybody too, which ends the sessions that the provider has begun.</summary>
     public Task<DirectoryChange> RemoveAsync(TenantId? tenant, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
             async session =>
             {
                 await UnlinkAllAsync(session, tenant?.Value ?? 0).ConfigureAwait(false);

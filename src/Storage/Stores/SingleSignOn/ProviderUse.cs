@@ -4,7 +4,7 @@ namespace MailCluster.Storage.Stores.SingleSignOn;
 
 /// <summary>
 /// Knows without I/O whether the host has any login provider. It is read at startup, and after each change of the
-/// directory that concerns all domains, as that of a provider does.
+/// directory whose notice has a topic, as that of a provider does.
 /// </summary>
 internal sealed class ProviderUse : IDisposable
 {
@@ -61,5 +61,5 @@ internal sealed class ProviderUse : IDisposable
 
     public void Dispose() => _engine.DirectoryChanged -= OnChanged;
 
-    private void OnChanged(string domain) => _ = domain.Length == 0 ? RefreshAsync() : null;
+    private void OnChanged(string domain) => _ = ChangeTopic.IsTopic(domain) ? RefreshAsync() : null;
 }

@@ -43,7 +43,7 @@ internal sealed class SubjectStore(ISqlEngine engine)
     public Task<DirectoryChange> LinkAsync(
         LoginProvider provider, LinkedLogin login, string subject, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(login.Domain),
+            DirectoryScope.Of(provider.Tenant), new ChangeNotice(login.Domain),
             async session =>
             {
                 var linked = await FindAsync(session, provider.Tenant, subject).ConfigureAwait(false);
@@ -64,7 +64,7 @@ internal sealed class SubjectStore(ISqlEngine engine)
 
     public Task<DirectoryChange> UnlinkAsync(LinkedLogin login, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            new ChangeNotice(login.Domain),
+            DirectoryScope.OfLogin(login.Domain is null ? -login.Id : login.Id), new ChangeNotice(login.Domain),
             session => session.ChangeRowAsync(
                 $"UPDATE {login.Table} SET provider_subject = NULL WHERE id = $1", login.Id),
             cancellationToken);

@@ -31,7 +31,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
         + "WHERE (SELECT count(*) FROM webhook WHERE tenant = $1) < $6 RETURNING id";
 
     /// <summary>The notice wakes the job that sends the events, on whichever node has it.</summary>
-    private static readonly ChangeNotice s_wake = new("");
+    private static readonly ChangeNotice s_wake = ChangeNotice.Settings;
 
     /// <returns>The id, or null if the owner has too many webhooks.</returns>
     public Task<long?> AddAsync(
@@ -40,6 +40,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
     {
         var stored = secrets.Protect(SecretColumns.WebhookSecret, secret);
         return engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
             session => session.NumberAsync(
                 Add, tenant?.Value ?? 0, url, (long)events, now.ToUnixTimeMilliseconds(), stored, (long)PerOwnerMax),
             static id => id is null ? default : s_wake, cancellationToken);
@@ -100,6 +101,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
     }
 
     public Task SetEnabledAsync(long id, bool isEnabled, CancellationToken cancellationToken) => engine.ChangeAsync(
+        DirectoryScope.Host,
         session => session.RunAsync(
             "UPDATE webhook SET is_enabled = $2, problem = '', next_turn = 0 WHERE id = $1 AND is_enabled <> $2", id,
             isEnabled ? 1L : 0L),

@@ -1,0 +1,132 @@
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Storage;
+using Npgsql;
+
+namespace MailCluster.Storage.Postgres;
+
+internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, PostgresStoreOptions options, TimeProvider time)
+    : ISqlEngine
+{
+    public const string LockDirectory = $"SELECT pg_advisory_xact_lock({DirectoryLocks.WholeDirectory})";
+
+    /// <summary>All changes queue behind one that waits for the whole directory, so it lets them pass.</summary>
+    private static readonly TimeSpan s_yield = TimeSpan.FromSeconds(1);
+
+    // The changes of one tenant wait for each other without a connection, and all together get a third of the pool.
+    private readonly KeyedSlots<long> _turns = new(1);
+    private readonly KeyedSlots<ReadPool> _connections = new(Math.Max(options.ReadConnections / 3, 1));
+
+    // PostgreSQL commits notifying transactions one at a time. With slow commits, a queue there would time out.
+    private readonly KeyedSlots<ChangeFeed> _notifying = new(1);
+
+    public event Action<string> DirectoryChanged
+    {
+        add => feed.DirectoryChanged += value;
+        remove => feed.DirectoryChanged -= value;
+    }
+
+    public event Action LimitsChanged
+    {
+        add => feed.QuotaChanged += value;
+        remove => feed.QuotaChanged -= value;
+    }
+
+    public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
+        pool.ReadAsync(
+            static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
+
+    public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
+    {
+        write = AuditScope.Join(write, time);
+        return pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
+    }
+
+    public async Task<T> ChangeAsync<T>(
+        DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
+        CancellationToken cancellationToken)
+    {
+        Dictionary<string, (long Next, long End)> ids = [];
+        var write = AuditScope.Join(DirectorySession.Wrap(change, notice, ids), time);
+
+        // Locks are held in real time, whichever clock dates the rows.
+        var clock = TimeProvider.System;
+        var began = clock.GetTimestamp();
+        for (var locks = DirectoryLocks.Guess(scope); ; locks = null)
+        {
+            locks ??= await ReadAsync(session => DirectoryLocks.FindAsync(session, scope), cancellationToken)
+                .ConfigureAwait(false);
+            if (await _turns.RunAsync(
+                locks.IsAll ? long.MinValue : locks.Keys.LastOrDefault(),
+                () => _connections.RunAsync(
+                    pool, () => TryAsync(session => LockAsync(session, locks), write, cancellationToken),
+                    cancellationToken),
+                cancellationToken).ConfigureAwait(false) is { } done)
+            {
+                feed.Raise(done.Names, done.Limits);
+                return done.Result;
+            }
+
+            if (clock.GetElapsedTime(began) > options.LockWaitMax)
+            {
+                throw new StoreUnavailableException("Another change of the directory is still running.");
+            }
+
+            await Task.Delay(locks.IsAll ? s_yield : TimeSpan.Zero, clock, cancellationToken).ConfigureAwait(false);
+        }
+
+        async ValueTask<bool> LockAsync(ISqlSession session, DirectoryLocks locks)
+        {
+            if (scope.NewUsers is { } users && users + locks.FreeTenants + locks.FreeDomains > 0)
+            {
+                await locks.ReserveAsync(session, users, time.GetUtcNow(), ids).ConfigureAwait(false);
+            }
+
+            _ = await locks.TakeAsync(session).ConfigureAwait(false);
+            return locks.Cover(await DirectoryLocks.FindAsync(session, scope).ConfigureAwait(false));
+        }
+    }
+
+    /// <returns>Null if the change has not begun, because a lock was busy or an object has changed tenants.</returns>
+    private async Task<NoticedChange<T>?> TryAsync<T>(
+        Func<ISqlSession, ValueTask<bool>> takeLocks, Func<ISqlSession, ValueTask<NoticedChange<T>>> write,
+        CancellationToken cancellationToken)
+    {
+        var (hasBegun, isNotifying) = (false, false);
+        try
+        {
+            return await pool.WriteAsync<NoticedChange<T>?>(
+                async (connection, stop) =>
+                {
+                    var session = new PostgresQueries(connection, stop);
+                    hasBegun = await takeLocks(session).ConfigureAwait(false);
+                    if (!hasBegun)
+                    {
+                        return null;
+                    }
+
+                    var done = await write(session).ConfigureAwait(false);
+                    if (done.Names.Length > 0 || done.Limits)
+                    {
+                        _ = await feed.NotifyAsync(session, done.Names, done.Limits).ConfigureAwait(false);
+                        await _notifying.EnterAsync(feed, stop).ConfigureAwait(false);
+                        isNotifying = true;
+                    }
+
+                    return done;
+                },
+                cancellationToken).ConfigureAwait(false);
+        }
+        catch (StoreUnavailableException thrown) when (
+            !hasBegun && thrown.InnerException is PostgresException error && PostgresErrors.IsPassing(error))
+        {
+            return null;
+        }
+        finally
+        {
+            if (isNotifying)
+            {
+                _notifying.Leave(feed);
+            }
+        }
+    }
+}
