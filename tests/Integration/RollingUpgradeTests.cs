@@ -1,11 +1,14 @@
 using System.Net;
 using System.Text;
 using MailCluster.Integration.Support;
+using MailCluster.Storage.Postgres;
+using Microsoft.Extensions.Logging.Abstractions;
+using Npgsql;
 using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>The upgrade from the real program of 0.6.0. It needs the history of the repository.</summary>
+/// <summary>The upgrade from the real program of 0.7.0. It needs the history of the repository.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "upgrades")]
 public sealed class RollingUpgradeTests
@@ -13,18 +16,42 @@ public sealed class RollingUpgradeTests
     /// <summary>Enough for each node to own some of the mailboxes.</summary>
     private const int Users = 6;
 
-    private static readonly string Old = Path.Combine(Programs.Root, "artifacts/0.6.0/mailcluster");
+    private const string LostLease = "lease (had )?expired";
+
+    /// <summary>Another tenant's rows. Triggers would take most of the time, and nothing reads their totals.</summary>
+    private const string LargeTables =
+        """
+        CREATE TEMPORARY VIEW u AS SELECT n, 1000000000000 + n AS id FROM generate_series(1, 50000) n;
+        ALTER TABLE account DISABLE TRIGGER USER;
+        ALTER TABLE message DISABLE TRIGGER USER;
+        INSERT INTO tenant (id, name, folded) VALUES (1e12, 'large', 'large');
+        INSERT INTO domain (id, tenant, name, folded) VALUES (1e12, 1e12, 'large.test', 'large.test');
+        INSERT INTO account (id, tenant, domain, local_part, folded) SELECT id, 1e12, 1e12, n, n FROM u;
+        INSERT INTO alias (domain, folded, local_part) SELECT 1e12, 'a' || n, 'a' || n FROM u;
+        INSERT INTO alias_target SELECT 1e12, 'a' || n, 0, n || '@large.test' FROM u;
+        INSERT INTO message (mailbox, number, body, modseq, internal_date, uid, octets, wire_octets, folder)
+            SELECT id, m, 1e12, m, 0, m, 18, 18, 1 FROM u, generate_series(1, 4) m;
+        INSERT INTO spool (id, tenant, shard, local, body, octets, wire_octets, sender, recipient, mailbox, queued,
+                next_attempt, traits, marks, body_type)
+            SELECT id, 1e12, n % 1024, true, 1e12, 18, 18, '', n || '@large.test', id, 0, 253402300799999, 4, 32, '7BIT'
+            FROM u;
+        ALTER TABLE account ENABLE TRIGGER USER;
+        ALTER TABLE message ENABLE TRIGGER USER;
+        ANALYZE account, alias, alias_target, message, spool;
+        """;
+
+    private static readonly string Old = Path.Combine(Programs.Root, "artifacts/0.7.0/mailcluster");
 
     private readonly ITestOutputHelper _output;
 
     public RollingUpgradeTests(ITestOutputHelper output)
     {
         _output = output;
-        Assert.SkipUnless(File.Exists(Old), "tests/Integration/build-old.sh builds version 0.6.0");
+        Assert.SkipUnless(File.Exists(Old), "tests/Integration/build-old.sh builds version 0.7.0");
     }
 
     [Fact]
-    public void A_cluster_is_upgraded_node_by_node_under_load_and_adds_delivery_fields_only_afterwards()
+    public async Task A_large_cluster_is_upgraded_under_load_without_a_lost_lease_or_a_failed_session()
     {
         using OtherHosts hosts = new();
         Receiver far = hosts.Add("far.test");
@@ -33,30 +60,42 @@ public sealed class RollingUpgradeTests
             2, 2 * Users,
             settings =>
             {
+                // Version 0.7.0 loses its default lease on a busy machine. The server's log shows shorter blocks.
+                settings.Root["Cluster"]!["LeaseDuration"] = "00:00:10";
                 settings.Program = Old;
                 hosts.Connect(settings);
             },
             isLoopback: true);
         cluster.Settings(1).SeedUsers = 0;
         cluster.Admin(1, "alias", "add", "away@example.test", "ann@far.test", "bob@late.test");
+        cluster.Execute(LargeTables);
+        cluster.Database.Configure("log_lock_waits = on", "deadlock_timeout = 1s");
+        cluster.Database.Reload();
         ClusterLoad load = new(cluster, seed: 6, Users);
 
         Send(cluster, "old");
         load.Run(20);
         Upgrade(cluster, 2);
+        await ApplySampleMigrationsAsync(cluster);
         Send(cluster, "mixed");
         load.Run(20);
 
         // The old node reads these copies, which both nodes have written.
-        AssertCopies(cluster[1], 4, withFields: 0);
+        AssertCopies(cluster[1], 4);
         Upgrade(cluster, 1);
         Send(cluster, "new");
         load.Run(20);
         Receiver late = hosts.Listen(closed);
+        cluster.Execute("DELETE FROM spool WHERE body = 1e12");
         load.End(_output);
+        Assert.Equal((0, 0), (load.Senders.Failed, load.Readers.Failed));
+        Assert.DoesNotMatch(LostLease, cluster[1].Log + cluster[2].Log);
+        Assert.DoesNotMatch(
+            "still waiting for (AccessShare|RowShare|RowExclusive)Lock on relation",
+            await File.ReadAllTextAsync(cluster.Database.LogFile, TestContext.Current.CancellationToken));
 
-        AssertCopies(cluster[1], 6, withFields: 2);
-        AssertCopies(cluster[2], 6, withFields: 2);
+        AssertCopies(cluster[1], 6);
+        AssertCopies(cluster[2], 6);
         foreach (Receiver receiver in (Receiver[])[far, late])
         {
             Until.True(() => receiver.Taken.Length >= 6, "the forwarded and the queued copies have arrived");
@@ -94,10 +133,30 @@ public sealed class RollingUpgradeTests
         Assert.Equal("queued", Subject(late.Single().Text));
     }
 
+    /// <summary>Applies both kinds of script to the busiest tables, whichever kinds this version has itself.</summary>
+    private static async Task ApplySampleMigrationsAsync(NodeCluster cluster)
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using NpgsqlConnection connection =
+            new($"{cluster.Settings(1).Root["Store"]!["ConnectionString"]};Pooling=false");
+        await connection.OpenAsync(token);
+        IEnumerable<MigrationScript> scripts = ((string[])["node", "account", "message", "spool"])
+            .SelectMany(table => (string[])
+            [
+                $"ALTER TABLE {table} ADD COLUMN sample bigint NOT NULL DEFAULT 0",
+                $"CREATE INDEX CONCURRENTLY {table}_sample ON {table} (sample)",
+            ])
+            .Select((text, at) => new MigrationScript(9000 + at, "sample", text));
+        await new PostgresMigrator(connection, "test", default, NullLogger.Instance).RunAsync([.. scripts], token);
+        cluster.Execute("DELETE FROM schema_version WHERE name = 'sample'");
+    }
+
     private static void Upgrade(NodeCluster cluster, int node)
     {
         Assert.Equal(0, cluster[node].Stop());
+        Assert.DoesNotMatch(LostLease, cluster[node].Log);
         cluster.Settings(node).Program = Programs.MailCluster;
+        cluster.Settings(node).Root["Cluster"]!.AsObject().Remove("LeaseDuration");
         cluster.StartNode(node);
         cluster.WaitUntilBalanced();
     }
@@ -128,19 +187,18 @@ public sealed class RollingUpgradeTests
     }
 
     /// <summary>Each user gets two copies from each node in each phase.</summary>
-    private static void AssertCopies(Node node, int subjects, int withFields)
+    private static void AssertCopies(Node node, int subjects)
     {
         for (int user = Users + 1; user <= 2 * Users; user++)
         {
             Until.True(() => node.Mailbox(user).Count == 2 * subjects, "all copies are delivered");
             List<StoredMessage> copies = node.Mailbox(user);
             string fields = $"Delivered-To: {Node.User(user)}\r\nX-Original-To: {Node.User(user)}\r\n";
-            Assert.Equal(2 * withFields, copies.Count(copy => copy.Text.Contains(fields, StringComparison.Ordinal)));
+            Assert.Equal(2 * subjects, copies.Count(copy => copy.Text.Contains(fields, StringComparison.Ordinal)));
             Assert.All(copies, copy =>
             {
                 string subject = Subject(copy.Text);
                 copy.AssertIs(Encoding.ASCII.GetBytes($"Subject: {subject}\r\n\r\nText\r\n"));
-                Assert.Equal(subject[0] == 'n', copy.Text.Contains("Delivered-To", StringComparison.Ordinal));
             });
         }
     }
