@@ -53,6 +53,13 @@ public static class ConfigurationLoader
             catch (Exception exception) when (exception is FormatException or System.Text.Json.JsonException)
             {
                 var reason = exception.InnerException?.Message ?? exception.Message;
+
+                // After a misspelled true, false or null, the parser quotes the rest of the file, with its secrets.
+                if (reason.LastIndexOf(" is an invalid JSON literal", StringComparison.Ordinal) is > 0 and var end)
+                {
+                    reason = $"A value{reason[end..]}";
+                }
+
                 throw new ConfigurationFaultException(
                     [new(full, null, $"is not JSON (comments and trailing commas are allowed): {reason}")]);
             }

@@ -8,6 +8,19 @@ namespace MailCluster.Frontend.Tests.Options;
 
 public sealed class ConfigurationTests
 {
+    [Theory]
+    [InlineData("""{ "SealBodies": tru, "ConnectionString": "Password=hush" }""")]
+    [InlineData("\"postgresql://app:hush@db/mail\"")]
+    public void An_error_does_not_repeat_the_password_of_the_database(string store)
+    {
+        var file = Path.GetTempFileName();
+        File.WriteAllText(file, $$"""{ "MailCluster": { "Store": {{store}} } }""");
+        var error = Assert.Throws<ConfigurationFaultException>(() => ConfigurationLoader.Load(file, null));
+        File.Delete(file);
+
+        Assert.DoesNotContain("hush", error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_example_is_accepted_whole()
     {
