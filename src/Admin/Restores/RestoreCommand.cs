@@ -23,7 +23,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
 
     private readonly Option<string?> _database = new("--database")
     {
-        Description = "The connection string of a restored PostgreSQL copy; PGPASSWORD can hold the password",
+        Description = "The connection string or URI of a restored PostgreSQL copy; PGPASSWORD can hold the password",
     };
 
     private readonly Option<string?> _backup = new("--backup")

@@ -30,7 +30,7 @@ public sealed class PostgresOnlineMigrationTests : IDisposable
             """);
         while (!_engine.Log.ToString().Contains("(dump)", StringComparison.Ordinal) && !migrating.IsCompleted)
         {
-            await Task.Delay(10, Token);
+            await _engine.ExecuteAsync("SELECT 1 FROM spool");
         }
 
         await _engine.ExecuteAsync("UPDATE node SET added = ''; DELETE FROM account; DELETE FROM spool");

@@ -21,9 +21,9 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private const int TableConnections = 4;
     private const string ApplicationName = "mailcluster/membership";
 
-    private readonly DatabaseSource _leases;
-    private readonly DatabaseSource _changes;
-    private readonly DatabaseSource _listening;
+    private readonly ConnectionPool _leases;
+    private readonly ConnectionPool _changes;
+    private readonly DatabaseSource[] _sources;
     private readonly ClusterFeed _feed;
     private Known _known = Known.Nothing;
 
@@ -32,10 +32,14 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     /// </param>
     public PostgresClusterStore(PostgresDatabase database, TimeSpan lease, TimeProvider time, ILoggerFactory log)
     {
-        _leases = Source(database, "lease", 1, lease * 0.8);
-        _changes = Source(database, "table", TableConnections, lease * 0.8);
-        _listening = Source(database, "listen", 1, TimeSpan.Zero);
-        _feed = new ClusterFeed(_listening, lease, time, log.CreateLogger("MailCluster.Cluster"), RaiseChanged);
+        _sources =
+        [
+            Source(database, "lease", lease * 0.8), Source(database, "table", lease * 0.8),
+            Source(database, "listen", TimeSpan.Zero),
+        ];
+        _leases = new(_sources[0], 1);
+        _changes = new(_sources[1], TableConnections);
+        _feed = new ClusterFeed(_sources[2], lease, time, log.CreateLogger("MailCluster.Cluster"), RaiseChanged);
     }
 
     public event Action? Changed;
@@ -62,8 +66,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     {
         try
         {
-            await using var connection =
-                await _leases.OpenAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await _leases.RentAsync(cancellationToken).ConfigureAwait(false);
+            var connection = loan.Connection;
             var renewed = await Sql.RunAsync(
                 connection, ClusterSql.Renew, cancellationToken, self.Id.Value, self.Incarnation.Value, lease)
                 .ConfigureAwait(false);
@@ -80,8 +84,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         var known = Volatile.Read(ref _known);
         try
         {
-            await using var connection =
-                await _changes.OpenAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await _changes.RentAsync(cancellationToken).ConfigureAwait(false);
+            var connection = loan.Connection;
             if (known != Known.Nothing
                 && await ReadUnchangedAsync(connection, known, cancellationToken).ConfigureAwait(false) is { } same)
             {
@@ -199,13 +203,15 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _feed.DisposeAsync().ConfigureAwait(false);
-        await _listening.DisposeAsync().ConfigureAwait(false);
-        await _leases.DisposeAsync().ConfigureAwait(false);
-        await _changes.DisposeAsync().ConfigureAwait(false);
+        _leases.Dispose();
+        _changes.Dispose();
+        foreach (var source in _sources)
+        {
+            await source.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
-    private static DatabaseSource Source(
-        PostgresDatabase database, string use, int connections, TimeSpan timeout)
+    private static DatabaseSource Source(PostgresDatabase database, string use, TimeSpan timeout)
     {
         // The server times out too, so that the work of a lost connection does not keep running.
         var milliseconds = ((long)timeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
@@ -216,12 +222,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             $"{ApplicationName}/{use}",
             settings =>
             {
-                settings.MaxPoolSize = connections;
-                settings.MinPoolSize = 0;
-                settings.ConnectionIdleLifetime = 60;
-
-                // Replacing a working connection takes several round trips, which a slow database makes too long.
-                settings.ConnectionLifetime = 0;
+                settings.Pooling = false;
                 settings.MaxAutoPrepare = 8;
                 settings.Timeout = Math.Max(1, (int)Math.Ceiling(timeout.TotalSeconds));
                 settings.CommandTimeout = timeout == TimeSpan.Zero ? 0 : settings.Timeout;
@@ -303,8 +304,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     {
         try
         {
-            await using var connection =
-                await _changes.OpenAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await _changes.RentAsync(cancellationToken).ConfigureAwait(false);
+            var connection = loan.Connection;
             await using var command = Sql.Of(connection, ClusterSql.Holder, name);
             await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
             return await row.ReadAsync(cancellationToken).ConfigureAwait(false)
@@ -325,8 +326,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     {
         try
         {
-            await using var connection =
-                await _changes.OpenAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await _changes.RentAsync(cancellationToken).ConfigureAwait(false);
+            var connection = loan.Connection;
             if (!await Sql.ScalarAsync<bool>(
                 connection, ClusterSql.IsDead, cancellationToken, dead.Id.Value, dead.Incarnation.Value)
                 .ConfigureAwait(false))
@@ -368,8 +369,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     {
         try
         {
-            await using var connection =
-                await _changes.OpenAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await _changes.RentAsync(cancellationToken).ConfigureAwait(false);
+            var connection = loan.Connection;
             await using var transaction = await connection.BeginTransactionAsync(
                 IsolationLevel.ReadCommitted, cancellationToken).ConfigureAwait(false);
             var statements = new ClusterChange(connection, cancellationToken);
