@@ -21,7 +21,7 @@ internal static class PostgresErrors
     /// <summary>
     /// Raised by our own SQL when running commits decide whether recipients fit. The message lists the counters.
     /// </summary>
-    public const string CountsUndecided = "MC005";
+    public const string CountsUndecided = "MC006";
 
     private const string RowsDiffer = "MC003";
 
