@@ -17,7 +17,7 @@ tests:
           - exp_labels: { severity: warning, job: mailcluster, instance: "node2:8080" }
             exp_annotations:
               summary: "node2:8080 is not responding"
-              description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
+              description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards when its lease ends. Check the node's log and its host.
       - { eval_time: 4m, alertname: MailClusterTooFewNodes, exp_alerts: [] }
       - eval_time: 7m
         alertname: MailClusterTooFewNodes
@@ -160,7 +160,7 @@ tests:
           - exp_labels: { severity: warning, instance: "node2:8080", outcome: failed }
             exp_annotations:
               summary: "node2:8080 has repeatedly failed to renew its cluster lease"
-              description: A node that cannot renew its lease for 2.5 seconds gives up its mailboxes. Check CPU load, the network and PostgreSQL.
+              description: A node that cannot renew its lease in time (15 seconds by default) gives up its mailboxes. Check CPU load, the network and PostgreSQL.
   - name: some outbound mail is deferred, a user exceeds the recipient limit, and a milter is down
     interval: 15s
     input_series:

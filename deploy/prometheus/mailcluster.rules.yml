@@ -8,7 +8,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards within seconds. Check the node's log and its host.
+          description: Prometheus cannot scrape this node. In a cluster, the other nodes take over a dead node's shards when its lease ends. Check the node's log and its host.
       - alert: MailClusterTooFewNodes
         # A single-node installation does not fire this alert while its node is up.
         expr: >-
@@ -171,7 +171,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has repeatedly failed to renew its cluster lease"
-          description: A node that cannot renew its lease for 2.5 seconds gives up its mailboxes. Check CPU load, the network and PostgreSQL.
+          description: A node that cannot renew its lease in time (15 seconds by default) gives up its mailboxes. Check CPU load, the network and PostgreSQL.
   - name: mailcluster-domains
     rules:
       - alert: MailClusterCertificatesStuck

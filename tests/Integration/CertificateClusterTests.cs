@@ -30,7 +30,7 @@ public sealed class CertificateClusterTests
             settings.Root["Web"] = JsonNode.Parse("""
                 { "Bindings": [{ "Name": "plain", "Endpoint": "127.0.0.1:0", "Tls": "None", "RedirectToHttps": true }] }
                 """);
-        });
+        }, lease: Lease.Short);
         int[] all = [1, 2, 3];
 
         cluster.Admin(1, "domain", "add", "customer.test");

@@ -79,7 +79,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
     public async Task Killing_the_owner_during_an_import_leaves_every_message_once()
     {
         const int Messages = 1200;
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         string mbox = Mbox(Messages);
         Task<string>[] imports =
         [

@@ -194,7 +194,6 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
     {
         ImapNode.Configure(settings);
         _hosts.Connect(settings);
-        settings.Root["Cluster"]?["LeaseDuration"] = "00:00:20";
     }
 
     [GeneratedRegex(@"it was closed for ([\d.]+) s")]

@@ -19,7 +19,8 @@ public sealed class ClusterOperationTests
     {
         using Workplace files = new();
         using NodeCluster cluster = NodeCluster.Start(
-            2, 4, settings => settings.Root["Node"]!["DrainTimeout"] = "00:11:00", isLoopback: true);
+            2, 4, settings => settings.Root["Node"]!["DrainTimeout"] = "00:11:00", isLoopback: true,
+            lease: Lease.Short);
         MakeLinkCertificate(files);
         Assert.Equal(0, cluster[2].Stop());
         UseMutualTls(cluster.Settings(2), files);
@@ -77,7 +78,7 @@ public sealed class ClusterOperationTests
         {
             settings.Gateway["MaxInboundConnectionPerSource"] = 2;
             settings.Gateway["MessageRateLimit"] = 100;
-        });
+        }, lease: Lease.Short);
         cluster.Network.CutFromPeers(2);
         Until.True(() => cluster.StateOf(2, via: 1) == "joining", "node 2 has left and waits to rejoin");
         Until.True(

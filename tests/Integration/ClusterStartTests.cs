@@ -11,7 +11,7 @@ public sealed class ClusterStartTests
     [Fact]
     public void A_node_that_is_declared_dead_during_its_start_begins_again()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, 1, isLoopback: true, running: 1);
+        using NodeCluster cluster = NodeCluster.Start(2, 1, isLoopback: true, running: 1, lease: Lease.Short);
         using NpgsqlConnection locker = new((string)cluster.Settings(1).Root["Store"]!["ConnectionString"]!);
         locker.Open();
 

@@ -48,7 +48,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     [Fact]
     public void Nodes_that_are_killed_one_after_the_other_under_load_lose_nothing()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         ClusterLoad load = Begin(cluster);
         for (int round = 0; round < Nodes; round++)
         {
@@ -66,7 +66,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     [Fact]
     public void A_node_paused_beyond_its_lease_does_not_write_to_lost_shards()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         ClusterLoad load = Begin(cluster);
         for (int round = 0; round < 2; round++)
         {
@@ -88,7 +88,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     public void Cut_off_from_the_other_nodes_or_from_the_database_nothing_is_lost()
     {
         Tool.RequireRoot();
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         ClusterLoad load = Begin(cluster);
         load.Run(200);
         cluster.Network.CutFromPeers(1);
@@ -114,7 +114,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     public void While_a_node_is_cut_off_from_the_others_one_may_die_join_and_drain()
     {
         Tool.RequireRoot();
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         int[] users = [.. Enumerable.Range(1, Users)];
         foreach (int user in users)
         {
@@ -150,7 +150,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
             {
                 settings.Wrapper = [.. settings.Wrapper, "faketime", "-m", "--exclude-monotonic", "-f", "+1h"];
             }
-        });
+        }, lease: Lease.Short);
         for (int user = 1; user <= 3; user++)
         {
             cluster[user].Deliver(user, "Subject: x\r\n\r\nbody\r\n");
@@ -165,7 +165,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     [Fact]
     public void A_drain_during_a_database_outage_hands_over_shards_after_recovery()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, Users, OwnProcessForNode2);
+        using NodeCluster cluster = NodeCluster.Start(2, Users, OwnProcessForNode2, lease: Lease.Short);
         cluster[1].Deliver(1, "Subject: x\r\n\r\nbody\r\n");
         cluster.Database.Kill();
         cluster[2].Terminate();
@@ -178,7 +178,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     [Fact]
     public void A_database_outage_gives_temporary_errors_and_service_resumes_afterwards()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         ClusterLoad load = Begin(cluster);
         load.Run(300);
         using Dialogue open = Dialogue.Smtp(cluster[1].Smtp);
@@ -223,7 +223,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     {
         const int Limit = 20;
         using NodeCluster cluster = NodeCluster.Start(Nodes, 1, settings =>
-            settings.Gateway["MaxInboundConnectionPerSource"] = Limit);
+            settings.Gateway["MaxInboundConnectionPerSource"] = Limit, lease: Lease.Short);
         List<Dialogue> admitted = [];
         try
         {

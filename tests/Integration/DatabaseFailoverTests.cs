@@ -22,7 +22,7 @@ public sealed class DatabaseFailoverTests(ITestOutputHelper output)
     [Fact]
     public void After_a_database_failover_all_mail_exists_once_and_nodes_recover()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, hasStandby: true);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, hasStandby: true, lease: Lease.Short);
         PostgresServer standby = cluster.Standby!;
         int[] processes = [.. Enumerable.Range(1, Nodes).Select(node => cluster[node].ProcessId)];
         string ready = Tool.Run("curl", "-sS", $"{cluster[1].Http}health/ready");

@@ -18,7 +18,7 @@ public sealed class DkimRotationClusterTests
         using NodeCluster cluster = NodeCluster.Start(
             2, users: 1, isLoopback: true,
             configure: settings => settings.Root["Outbound"] =
-                new JsonObject { ["Resolvers"] = new JsonArray(dns.EndPoint.ToString()) });
+                new JsonObject { ["Resolvers"] = new JsonArray(dns.EndPoint.ToString()) }, lease: Lease.Short);
         JsonArray Keys(int via) =>
             JsonNode.Parse(cluster.Admin(via, "domain", "key", "list", Domain, "--json"))!["keys"]!.AsArray();
         int[] Creators() => [.. Enumerable.Range(1, 2).Where(

@@ -41,7 +41,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     [Fact]
     public async Task Clients_get_consistent_responses_while_a_node_is_killed()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, 6, ImapNode.Configure);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, 6, ImapNode.Configure, lease: Lease.Short);
         using Workplace workplace = new();
         IEnumerable<string> targets = Enumerable.Range(1, Nodes).Select(node =>
             $$"""{ "smtp": "{{cluster[node].Smtp}}", "pop3": "{{cluster[node].Pop3}}", "imaps": "{{Imaps(cluster, node)}}" }""");
@@ -74,7 +74,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     [Fact]
     public void Mbsync_neither_duplicates_nor_loses_mail_when_the_owner_is_killed()
     {
-        using NodeCluster cluster = NodeCluster.Start(Nodes, 1, ImapNode.Configure);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, 1, ImapNode.Configure, lease: Lease.Short);
         using Workplace workplace = new();
         Directory.CreateDirectory(workplace.File("mbsync"));
         int home = cluster.HomeOf(1);

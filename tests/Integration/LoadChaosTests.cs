@@ -21,7 +21,7 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
     public void A_cluster_that_is_cut_paused_and_killed_by_the_load_test_keeps_a_green_ledger()
     {
         Tool.RequireRoot();
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Users);
+        using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);
         int killed = cluster[3].ProcessId;
         try
         {

@@ -60,7 +60,7 @@ public sealed class MasterKeyClusterTests
         using OtherHosts hosts = new();
         Receiver receiver = hosts.Add("remote.test");
         using NodeCluster cluster = NodeCluster.Start(
-            2, users: 1, settings => hosts.Connect(settings), isLoopback: true);
+            2, users: 1, settings => hosts.Connect(settings), isLoopback: true, lease: Lease.Short);
         cluster.Admin(1, "domain", "add", "keyless.test");
         cluster.Admin(1, "domain", "key", "settings", Domain, "--algorithms", "ed25519");
         JsonNode key = JsonNode.Parse(cluster.Admin(1, "domain", "key", "list", Domain, "--json"))!["keys"]![0]!;

@@ -31,7 +31,7 @@ public sealed class OutboundLedgerTests(ITestOutputHelper output)
         Receiver[] receivers =
             [.. domains.Select((domain, index) => hosts.Add(domain, new Moods(Seed + index).ObjectAsync))];
         using NodeCluster cluster = NodeCluster.Start(
-            Nodes, Users, settings => Connect(hosts, settings), isLoopback: true);
+            Nodes, Users, settings => Connect(hosts, settings), isLoopback: true, lease: Lease.Short);
         AssertHoldReachesAnotherNode(cluster, hosts);
         OutboundSenders senders = new(cluster, domains, Seed);
         senders.Start();

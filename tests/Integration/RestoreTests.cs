@@ -83,7 +83,7 @@ public sealed class RestoreTests
     [Fact]
     public async Task Nodes_whose_database_was_restored_from_a_dump_start_only_once_that_is_accepted_at_one_of_them()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, ClusterUsers);
+        using NodeCluster cluster = NodeCluster.Start(2, ClusterUsers, lease: Lease.Short);
         string database = new NpgsqlConnectionStringBuilder(
             (string)cluster.Settings(1).Root["Store"]!["ConnectionString"]!).Database!;
         cluster[1].Deliver(1, "Subject: before\r\n\r\nbody\r\n");

@@ -9,7 +9,7 @@ public sealed class HandOffTests
     [Fact]
     public void A_slow_and_lossy_drain_of_two_nodes_fails_no_command()
     {
-        var summary = SeedRunner.Run(1, Seeds, static seed => HandOffRun.Of(seed));
+        var summary = SeedRunner.Run((ulong)TestSeed.Get(), Seeds, static seed => HandOffRun.Of(seed));
 
         Assert.True(summary.Failures.IsEmpty, string.Join('\n', summary.Failures));
         Assert.True(summary.Totals["copies"] > Seeds && summary.Totals["recovered replies"] > 0, summary.ToString());

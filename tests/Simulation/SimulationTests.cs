@@ -11,21 +11,30 @@ namespace MailCluster.Simulation;
 public sealed class SimulationTests
 {
     private const int PlantedWithin = 500;
+    private const int BatchSeeds = 100;
 
-    [Fact]
-    public void Invariants_hold_under_random_faults()
+    /// <summary>Divides the seeds into batches, each of which fits into the time limit of a test.</summary>
+    public static TheoryData<int, int> Batches => new(TestSeed
+        .Range(int.Parse(
+            Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "500", CultureInfo.InvariantCulture))
+        .Chunk(BatchSeeds).Select(static batch => (batch[0], batch.Length)));
+
+    [Theory, MemberData(nameof(Batches))]
+    public void Invariants_hold_under_random_faults(int first, int seeds)
     {
-        var seeds = int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "500", CultureInfo.InvariantCulture);
-        var summary = SeedRunner.Run(1, seeds, static seed => SimulationRun.Of(seed));
+        var summary = SeedRunner.Run((ulong)first, seeds, static seed => SimulationRun.Of(seed));
         TestContext.Current.SendDiagnosticMessage(summary.ToString());
         Assert.True(summary.Failures.IsEmpty, string.Join('\n', summary.Failures));
         Assert.Equal(seeds, summary.Seeds);
+        if (TestSeed.IsSingle)
+        {
+            return;
+        }
 
         // Every kind of fault must occur often enough, or the runs do not test it.
         foreach (var kind in Enum.GetNames<Fault>())
         {
-            Assert.True(seeds < 200 || summary.Totals[$"fault {kind}"] > seeds / 20, $"Hardly any {kind}.");
+            Assert.True(seeds < BatchSeeds || summary.Totals[$"fault {kind}"] > seeds / 20, $"Hardly any {kind}.");
         }
 
         Assert.True(summary.Totals["delivered"] > 20 * seeds && summary.Totals["spooled"] > 10 * seeds);

@@ -14,7 +14,8 @@ public sealed class WaitingTests
     [InlineData("Crash")]
     public void With_default_settings_no_command_fails_and_no_running_node_loses_its_lease(string delays)
     {
-        var summary = SeedRunner.Run(1, Seeds, seed => WaitingRun.Of(seed, Enum.Parse<Delays>(delays)));
+        var summary = SeedRunner.Run(
+            (ulong)TestSeed.Get(), Seeds, seed => WaitingRun.Of(seed, Enum.Parse<Delays>(delays)));
 
         Assert.True(summary.Failures.IsEmpty, string.Join('\n', summary.Failures));
         Assert.True(summary.Totals["delivered"] > 10 * Seeds && summary.Totals["opened"] > Seeds, summary.ToString());

@@ -126,7 +126,7 @@ internal sealed class NodeLease
         var wasGood = IsGood;
         _hasLapsed = HasLapsed;
         _dependencies.Metrics.Renewed("renewed", Left);
-        if (_steadySince == Never
+        if (_steadySince == Never || !wasGood
             || _dependencies.Time.GetElapsedTime(_sentLast, sent) > _dependencies.Options.SteadyWithin)
         {
             Volatile.Write(ref _steadySince, _dependencies.Time.GetTimestamp());

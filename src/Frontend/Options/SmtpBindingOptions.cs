@@ -238,8 +238,8 @@ public sealed record SmtpBindingOptions
             "How long the reply to a failed AUTH is delayed. 0 disables the delay. (Requirement OXSMTP-EV-19.)"),
         WhenLimitHomeUnreachable = reader.Choice("WhenLimitHomeUnreachable", LimitFallback.Refuse,
             "What to do with a new connection when the node that counts connections for its IP address does not "
-            + "respond. Refuse replies 421, so that the limit is never exceeded. Admit accepts the connection. See "
-            + "also Cluster.AcceptMailWhenCutOff."),
+            + "respond. Refuse waits for another node to take over and replies 421 if none does, so that the limit is "
+            + "never exceeded. Admit accepts the connection after three seconds. See also Cluster.AcceptMailWhenCutOff."),
         MaxAcknowledgementDelay =
             reader.Duration("MaxAcknowledgementDelay", preset.MaxAcknowledgementDelay, TimeSpan.Zero, Day,
             "How long the final 250 waits for delivery to the mailboxes once the message is safely stored. The default "

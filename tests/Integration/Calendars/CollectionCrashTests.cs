@@ -46,7 +46,7 @@ public sealed class CollectionCrashTests : IDisposable
     [Fact]
     public async Task Every_put_that_another_node_acknowledged_survives_kill_9_of_the_owner()
     {
-        using NodeCluster cluster = NodeCluster.Start(2, 1, Configure, isLoopback: true);
+        using NodeCluster cluster = NodeCluster.Start(2, 1, Configure, isLoopback: true, lease: Lease.Short);
         int owner = cluster.HomeOf(1);
         await WriteAroundAsync(cluster[3 - owner], () => cluster.Kill(owner));
         cluster.WaitUntilBalanced(3 - owner);

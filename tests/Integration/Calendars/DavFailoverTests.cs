@@ -14,7 +14,7 @@ public sealed class DavFailoverTests
         using Workplace workplace = new();
         CalendarClients.MakeCertificate(workplace);
         using NodeCluster cluster = NodeCluster.Start(
-            3, 1, settings => CalendarClients.Configure(settings, workplace), isLoopback: true);
+            3, 1, settings => CalendarClients.Configure(settings, workplace), isLoopback: true, lease: Lease.Short);
         int owner = cluster.HomeOf(1);
         int[] others = [.. Enumerable.Range(1, 3).Where(node => node != owner)];
         using Balancer balancer = new(others.Prepend(owner).Select(node => cluster[node].Endpoint("web")));

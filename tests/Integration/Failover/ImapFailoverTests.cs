@@ -29,7 +29,8 @@ public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
         await using IBrowser browser = await Chromium.StartAsync(workplace);
 
         // With this many users, some node owns a mailbox for each client.
-        using NodeCluster cluster = NodeCluster.Start(Nodes, Nodes * clients, Configure, isLoopback: true);
+        using NodeCluster cluster = NodeCluster.Start(
+            Nodes, Nodes * clients, Configure, isLoopback: true, lease: Lease.Short);
         IGrouping<int, int> users =
             Enumerable.Range(1, cluster.Users).GroupBy(cluster.HomeOf).MaxBy(home => home.Count())!;
         int[] order = [.. Enumerable.Range(1, Nodes).OrderBy(node => node != users.Key)];

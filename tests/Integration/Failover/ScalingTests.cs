@@ -56,7 +56,7 @@ public sealed class ScalingTests(ITestOutputHelper output)
         load.End(output);
     }
 
-    /// <summary>Six nodes that start on two cores pause each other for longer than the default lease.</summary>
+    /// <summary>Six nodes that start on two cores pause each other for longer than the short lease.</summary>
     private static void Configure(NodeSettings settings)
     {
         ImapNode.Configure(settings);

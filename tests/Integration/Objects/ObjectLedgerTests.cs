@@ -17,7 +17,7 @@ public sealed class ObjectLedgerTests(ITestOutputHelper output)
         int seed = TestSeed.Get();
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         using Bucket bucket = new();
-        using NodeCluster cluster = NodeCluster.Start(2, Users, bucket.Configure, isLoopback: true);
+        using NodeCluster cluster = NodeCluster.Start(2, Users, bucket.Configure, isLoopback: true, lease: Lease.Short);
         Ledger ledger = new();
         Senders senders = new((client, attempt) => cluster.Any(client + attempt), ledger, Users, seed);
         senders.Start();

@@ -177,7 +177,6 @@ public abstract class PolicySite : IDisposable
         settings.Root["Outbound"]!["AllowedNetworks"] = new JsonArray(
             "127.1.0.0/16", "127.2.0.0/15", "127.4.0.0/14", "127.8.0.0/13", "127.16.0.0/12", "127.32.0.0/11",
             "127.64.0.0/10", "127.128.0.0/9");
-        settings.Root["Cluster"]?["LeaseDuration"] = "00:00:20";
         settings.Root["Imap"] = JsonNode.Parse(
             """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Gateway["ProxyProtocolFrom"] = new JsonArray("127.0.0.0/8");

@@ -38,7 +38,8 @@ public sealed partial class SieveLedgerTests(ITestOutputHelper output)
     {
         output.WriteLine($"MAILCLUSTER_SEED={Seed}");
         using Workplace workplace = new();
-        using NodeCluster cluster = NodeCluster.Start(3, Archive, ImapNode.Configure, isLoopback: true);
+        using NodeCluster cluster = NodeCluster.Start(
+            3, Archive, ImapNode.Configure, isLoopback: true, lease: Lease.Short);
 
         // Every node has looked for scripts before there are any, so it depends on the notice of the change.
         for (int node = 1; node <= cluster.Count; node++)

@@ -67,13 +67,18 @@ internal sealed class NodeCluster : IDisposable
     /// <param name="running">The number of nodes to start now. The default is all of them.</param>
     public static NodeCluster Start(
         int nodes, int users, Action<NodeSettings>? configure = null, bool hasStandby = false, bool isLoopback = false,
-        int? running = null)
+        int? running = null, Lease lease = Lease.Long)
     {
         NodeCluster cluster = new(nodes, users, hasStandby, isLoopback);
         try
         {
             foreach (NodeSettings settings in cluster._settings)
             {
+                if (lease != Lease.Default)
+                {
+                    settings.Root["Cluster"]!["LeaseDuration"] = lease == Lease.Short ? "00:00:02.5" : "00:00:30";
+                }
+
                 configure?.Invoke(settings);
             }
 

@@ -31,8 +31,7 @@ public sealed class DeletionTests : IDisposable
     [Fact]
     public Task Backup_guarantees_hold_under_random_faults() => WithoutContext(() =>
     {
-        var (first, seeds) =
-            Number("MAILCLUSTER_SEED") is { } one ? (one, 1) : (1, Number("MAILCLUSTER_SEEDS") ?? 500);
+        var (first, seeds) = (TestSeed.Get(), TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? 500);
         var (deleted, restores) = (0, 0);
         foreach (var seed in Enumerable.Range(first, seeds))
         {

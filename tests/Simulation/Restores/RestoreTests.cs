@@ -16,7 +16,7 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void Restores_and_lagging_standbys_repeat_no_id()
     {
-        var (first, seeds) = Number("MAILCLUSTER_SEED") is { } one ? (one, 1) : (1, Number("MAILCLUSTER_SEEDS") ?? 200);
+        var (first, seeds) = (TestSeed.Get(), TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? 200);
         var (restores, losses) = (0, 0);
         foreach (var seed in Enumerable.Range(first, seeds))
         {
