@@ -18,6 +18,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>FETCH gives up after this many unreadable objects, because each can take a timeout.</summary>
     private const int UnavailableMax = 4;
 
+    /// <summary>Up to this many bytes before a section are read along with it, which saves a round trip.</summary>
+    private const int SkippedOctetsMax = 64 * 1024;
+
     private readonly FetchItemWriter _items = new(fetch);
     private readonly FetchPieces _pieces = new();
     private readonly TextsAhead _ahead = new(bodies);
@@ -271,12 +274,47 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
             if (!IsKnown(message, out _, out _))
             {
-                var isWhole = _needsWhole || (ReadsStructure(message) && cache.FindStructure(message.Body) is null);
-                yield return new(
-                    message.Body, (int)Math.Min(message.Octets, isWhole ? int.MaxValue : MessageText.HeaderOctets));
+                var (octets, readsOn) = Extent(message);
+                yield return new(message.Body, (int)Math.Min(message.Octets, Math.Min(octets, int.MaxValue)));
+                if (readsOn)
+                {
+                    // The last message of a read can use the whole buffer for its further reads.
+                    yield break;
+                }
             }
         }
     }
+
+    /// <summary>Returns how many leading bytes to read ahead, and whether a long section lies beyond them.</summary>
+    private (long Octets, bool ReadsOn) Extent(in FolderMessage message)
+    {
+        var structure = ReadsStructure(message) ? cache.FindStructure(message.Body) : null;
+        if (_needsWhole || (structure is null && ReadsStructure(message)))
+        {
+            return (message.Octets, false);
+        }
+
+        var (octets, readsOn) = ((long)MessageText.HeaderOctets, false);
+        foreach (var section in fetch.Plan.Sections)
+        {
+            if (IsOfHeader(section) || bodies.MayBeObject(message.Octets)
+                || (structure is null ? (0, message.Octets) : structure.Root.Find(section)) is not { } range)
+            {
+                continue;
+            }
+
+            var (start, end) = section.Form == SectionForm.AsItIs ? Partial(section, range) : range;
+            octets = start <= SkippedOctetsMax ? Math.Max(octets, end) : octets;
+            readsOn |= start > SkippedOctetsMax && end - start > SkippedOctetsMax;
+        }
+
+        return (octets, readsOn);
+    }
+
+    /// <summary>Applies the section's &lt;offset.length&gt;, if it has one.</summary>
+    private static (long Start, long End) Partial(BodySection section, (long Start, long End) range) =>
+        section.Offset is not { } first ? range
+        : (Math.Min(range.Start + first, range.End), Math.Min(range.Start + first + section.Length, range.End));
 
     /// <summary>Prepares the next section or message. A lost message is answered from a notice.</summary>
     private async ValueTask ContinueAsync(bool isInResponse)
@@ -392,13 +430,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
 
         _items.SayName(head, section);
-        if (section.Offset is { } first)
-        {
-            start = Math.Min(start + first, end);
-            end = Math.Min(start + section.Length, end);
-        }
-
-        if (_text!.MayBeObject && start < end)
+        (start, end) = Partial(section, (start, end));
+        _text!.NeededEnd = end;
+        if (_text.MayBeObject && start < end)
         {
             // A literal cannot be taken back, so an object that is out of reach must be found out first.
             _ = await _text.ReadAsync(end - 1, new byte[1]).ConfigureAwait(false);
@@ -443,9 +477,10 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
             return head;
         }
 
+        _text!.NeededEnd = end;
         var decoded = new DecodedPart(
             start, end, section.Part.IsEmpty ? MimeKit.ContentEncoding.Default : part.Encoding!.Value);
-        var (length, hasNul) = await decoded.MeasureAsync(_text!).ConfigureAwait(false);
+        var (length, hasNul) = await decoded.MeasureAsync(_text).ConfigureAwait(false);
         if (isSize)
         {
             head.Say(length);

@@ -35,11 +35,28 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
     /// <summary>True if all but the beginning may be out of reach while the database works.</summary>
     public bool MayBeObject => bodies.MayBeObject(message.Octets);
 
+    /// <summary>Reads ahead into a window stop here, because the caller needs nothing beyond this offset.</summary>
+    public long NeededEnd { get; set; } = long.MaxValue;
+
+    /// <summary>A borrowed buffer that takes all reads from the store. It may be empty.</summary>
+    private Memory<byte> Window { get; init; }
+
     /// <summary>The edited text that is read instead of the store, or null for the stored message.</summary>
     private EditedText? Edited { get; init; }
 
     private bool IsStoredSo =>
         message.Octets == message.WireOctets || (message.Traits & MessageTraits.Binary) != 0;
+
+    /// <summary>Opens a message that may use the whole buffer, which begins with its first bytes.</summary>
+    public static MessageText InBuffer(IBodyStore bodies, FolderMessage message, Memory<byte> buffer, int octets)
+    {
+        // Callers keep references to the beginning, so it stays outside the window.
+        var kept = Math.Min(octets, HeaderOctets);
+        return new(bodies, message, buffer[..kept])
+        {
+            Window = buffer[kept..], _pieceStart = kept, _piece = buffer[kept..octets],
+        };
+    }
 
     /// <summary>Opens the <see cref="LostMessage"/> notice for a message. It is entirely in memory.</summary>
     public static async ValueTask<MessageText> OfLostAsync(IBodyStore bodies, FolderMessage message)
@@ -179,7 +196,7 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
             return Copy(_beginning[(int)offset..], destination);
         }
 
-        if (destination.Length >= ReadOctets / 2)
+        if (destination.Length >= (Window.IsEmpty ? ReadOctets / 2 : Window.Length))
         {
             return await FetchAsync(offset, destination).ConfigureAwait(false);
         }
@@ -188,9 +205,14 @@ internal sealed class MessageText(IBodyStore bodies, FolderMessage message, Read
         {
             // A long header is read without the body's object for as long as possible.
             var end = offset < ISealedBodies.InlineOctets && MayBeObject ? ISealedBodies.InlineOctets : message.Octets;
-            var piece = new byte[Math.Min(ReadOctets, end - offset)];
+            var needed = Math.Min(end - offset, Math.Max(NeededEnd - offset, destination.Length));
+            var piece = Window.IsEmpty ? new byte[Math.Min(ReadOctets, end - offset)]
+                : Window[..(int)Math.Min(Window.Length, needed)];
+
+            // A read that fails may have overwritten the previous piece.
+            _piece = default;
             var count = await FetchAsync(offset, piece).ConfigureAwait(false);
-            (_pieceStart, _piece) = (offset, piece.AsMemory(0, count));
+            (_pieceStart, _piece) = (offset, piece[..count]);
         }
 
         return Copy(_piece[(int)(offset - _pieceStart)..], destination);

@@ -36,6 +36,13 @@ internal sealed class TextsAhead(IBodyStore bodies)
         }
 
         var octets = _read.Dequeue().Octets;
+        if (_read.Count == 0 && octets < message.Octets && !bodies.MayBeObject(message.Octets))
+        {
+            // No other message needs the buffer, so the rest of this one is read through it.
+            _buffer.AsSpan(_offset, octets).CopyTo(_buffer);
+            return MessageText.InBuffer(bodies, message, _buffer, octets);
+        }
+
         _offset += octets;
         return new(bodies, message, _buffer.AsMemory(_offset - octets, octets));
     }

@@ -19,6 +19,8 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
     /// </summary>
     internal bool MayBeLocal { get; init; }
 
+    internal TransferBuffers Buffers { get; init; } = TransferBuffers.None;
+
     private ILocalStaging? Local => MayBeLocal ? (bodies as ISealedBodies)?.Staging : null;
 
     /// <summary>Stages one chunk. If the outcome is not Committed, the caller should abandon the body.</summary>
@@ -35,7 +37,16 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
         ArgumentOutOfRangeException.ThrowIfLessThan(sequence, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(chunk.Length, BodyLayout.ChunkOctets);
         cancellationToken.ThrowIfCancellationRequested();
-        var outcome = await (Local?.StageAsync(Body, sequence, chunk) ?? CommitAsync(sequence, chunk));
+        return await StageRunAsync(sequence, chunk);
+    }
+
+    /// <summary>Returns a buffer for several chunks, or null if none is free or it would save no commit.</summary>
+    internal byte[]? TryRentRun() => Local is null ? Buffers.TryRent() : null;
+
+    /// <summary>Stages one chunk, or those in a buffer from <see cref="TryRentRun"/>, with one commit.</summary>
+    internal async ValueTask<CommitOutcome> StageRunAsync(int first, ReadOnlyMemory<byte> chunks)
+    {
+        var outcome = await (Local?.StageAsync(Body, first, chunks) ?? CommitAsync(first, chunks));
         _staged |= outcome == CommitOutcome.Committed;
         return outcome;
     }
@@ -61,10 +72,16 @@ public sealed class BodyStaging(IBodyStore bodies, ICommitter committer)
     /// <inheritdoc cref="SealedBodies.FinishStagingAsync"/>
     internal ValueTask<bool> FinishAsync(ReadOnlyMemory<byte> head) => bodies.FinishStagingAsync(Body, head);
 
-    private ValueTask<CommitOutcome> CommitAsync(int sequence, ReadOnlyMemory<byte> chunk)
+    private ValueTask<CommitOutcome> CommitAsync(int sequence, ReadOnlyMemory<byte> chunks)
     {
+        List<StoreOperation> full = [];
+        for (; chunks.Length > BodyLayout.ChunkOctets; chunks = chunks[BodyLayout.ChunkOctets..])
+        {
+            full.Add(new StoreOperation.StageChunk(Body, sequence++, chunks[..BodyLayout.ChunkOctets]));
+        }
+
         var unit = new CommitUnit(1);
-        unit.Contribute(committer, null, new StoreOperation.StageChunk(Body, sequence, chunk));
+        unit.Contribute(committer, null, [.. full, new StoreOperation.StageChunk(Body, sequence, chunks)]);
         return new(unit.Completion);
     }
 }

@@ -311,8 +311,13 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
 
         ImmutableArray<(NewFolder Folder, (FolderId Id, UidValidity UidValidity) Place)> made =
             [.. create.Folders.Select(folder => (folder, folders.Next(now)))];
-        return Of([.. made.Select(each => new StoreOperation.InsertFolder(
-            state.Mailbox, each.Place.Id, each.Folder.Name, each.Place.UidValidity, each.Folder.SpecialUse))]) with
+        ImmutableArray<StoreOperation> operations =
+        [
+            .. made.Select(each => new StoreOperation.InsertFolder(
+                state.Mailbox, each.Place.Id, each.Folder.Name, each.Place.UidValidity, each.Folder.SpecialUse)),
+            .. create.Subscriptions.Select(name => new StoreOperation.Subscribe(state.Mailbox, name, true)),
+        ];
+        return new(new MailboxChanged(ChangeOutcome.Done) { HasSubscribed = !create.Subscriptions.IsEmpty }, operations)
         {
             Then = () =>
             {

@@ -35,6 +35,9 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
     private SelectedFolder? _selected;
     private FolderAccess? _selectedAccess;
 
+    /// <summary>A folder of the opened mailbox that the current command has read in order to select it.</summary>
+    private FolderView? _readAhead;
+
     public bool HasSelection => _selected is not null;
 
     /// <summary>The mailbox of the selected folder.</summary>
@@ -49,6 +52,7 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
     /// <summary>Makes the command see every change and every right that is acknowledged by now (I11).</summary>
     public void BeginCommand()
     {
+        _readAhead = null;
         _selected?.RequireSynchronization();
         IsConfirmationDue = _selectedAccess is { IsInNamespace: true };
     }
@@ -91,7 +95,7 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
     }
 
     /// <summary>Like <see cref="OpenFolders.FindAsync"/>. A folder that may not be listed is not found.</summary>
-    public async ValueTask<Permitted<MailboxFolders>> FindAsync(string name, AccessRights needed)
+    public async ValueTask<Permitted<MailboxFolders>> FindAsync(string name, AccessRights needed, bool willOpen = false)
     {
         var found = await SplitAsync(name) is { } parts ? await FindSharedAsync(parts) : default;
         if (found.Denial is not null)
@@ -99,8 +103,10 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
             return found.Denial;
         }
 
-        var folders = found.Value is { } shared ? NoFolders with { Folders = [shared with { Name = name }] }
-            : await services.Folders.FindAsync(caller.Mailbox, name, CancellationToken.None);
+        (var folders, _readAhead) = found.Value is { } shared
+            ? (NoFolders with { Folders = [shared with { Name = name }] }, null)
+            : willOpen ? await services.Folders.FindWithViewAsync(caller.Mailbox, name)
+            : (await services.Folders.FindAsync(caller.Mailbox, name, CancellationToken.None), null);
         if (_delegated is not null && folders?.Find(name) is { } row)
         {
             folders = folders with { Folders = folders.Folders.Replace(row, _delegated.Show(row)) };
@@ -130,8 +136,13 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
             var leavesRecent = isReadOnly || !RightsOf(access).Has(AccessRights.Seen);
             _selected = new(services.Folders, services.Recent, OwnerOf(access), folder, leavesRecent);
             _selectedAccess = access;
+            if (_readAhead is { } view && view.Folder == folder && OwnerOf(access) == caller.Mailbox)
+            {
+                _selected.BeginWith(view);
+            }
         }
 
+        _readAhead = null;
         return denial;
     }
 

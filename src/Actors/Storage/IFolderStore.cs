@@ -23,6 +23,12 @@ public interface IFolderStore
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
         ListAsync(mailbox, withCounts: false, cancellationToken);
 
+    /// <summary>Finds a folder by name, and returns its current view too if that needs no other round trip.</summary>
+    /// <param name="known">An earlier view of what is probably this folder. Only the changes are read then.</param>
+    internal async ValueTask<(MailboxFolders? Folders, FolderView? View)> FindWithViewAsync(
+        MailboxId mailbox, string name, FolderView? known) =>
+        (await FindAsync(mailbox, name, CancellationToken.None), null);
+
     /// <summary>Returns a folder's counts, which are all zero if it does not exist.</summary>
     ValueTask<FolderCounts> CountAsync(MailboxId mailbox, FolderId folder, CancellationToken cancellationToken);
 

@@ -142,5 +142,7 @@ internal sealed class EdgeServices(
     /// <summary>The names of all our nodes, to count our own Received headers (OXSMTP-EV-06).</summary>
     public ImmutableArray<string> NodeNames => cluster?.Names ?? _ownName;
 
-    public BodyStaging NewStaging() => new(store.Bodies, store.Committer) { MayBeLocal = true };
+    public TransferBuffers Buffers { get; } = new(cluster is null ? 0 : TransferBuffers.PerClusterNode);
+
+    public BodyStaging NewStaging() => new(store.Bodies, store.Committer) { MayBeLocal = true, Buffers = Buffers };
 }

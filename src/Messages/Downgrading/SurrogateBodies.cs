@@ -63,6 +63,12 @@ internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surroga
             body, offset + taken - _header.Length + _replaced, destination[taken..], cancellationToken);
     }
 
+    /// <inheritdoc cref="ReadMessagesAsync"/>
+    public ValueTask<int> ReadBeginningsAsync(
+        ReadOnlyMemory<BodyBeginning> beginnings, Memory<byte> destination, CancellationToken cancellationToken) =>
+        beginnings.ToArray().TakeWhile(each => !surrogates.Contains(each.Body)).Count() is > 0 and var count
+            ? bodies.ReadBeginningsAsync(beginnings[..count], destination, cancellationToken) : new(0);
+
     /// <summary>Reads a batch of messages, stopping before the first one that must be downgraded.</summary>
     public ValueTask<int> ReadMessagesAsync(
         MailboxId mailbox, ReadOnlyMemory<MessageEntry> entries, Memory<byte> destination,

@@ -16,7 +16,16 @@ internal static class Folders
     /// <inheritdoc cref="Find(ImapSession, string?, AccessRights, Action{FolderRow})"/>
     public static void Find(
         ImapSession session, string? name, AccessRights needs, Action<FolderRow, MailboxFolders> then) =>
-        session.Ask(Lookup(name, needs), folders =>
+        Find(session, name, needs, willOpen: false, then);
+
+    /// <summary>Finds a folder that the command opens next, so that both can share a read.</summary>
+    public static void FindToOpen(ImapSession session, string? name, Action<FolderRow, MailboxFolders> then) =>
+        Find(session, name, AccessRights.Read, willOpen: name is not null, then);
+
+    private static void Find(
+        ImapSession session, string? name, AccessRights needs, bool willOpen,
+        Action<FolderRow, MailboxFolders> then) =>
+        session.Ask(Lookup(name, needs) with { WillOpen = willOpen }, folders =>
         {
             if (name is not null && folders.Find(name) is { } folder)
             {

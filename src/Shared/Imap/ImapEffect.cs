@@ -65,6 +65,9 @@ public abstract record ImapEffect
         /// <summary>The rights that the command needs on the folder <see cref="Only"/>.</summary>
         internal AccessRights Needs { get; init; }
 
+        /// <summary>The command will open the folder <see cref="Only"/> next.</summary>
+        internal bool WillOpen { get; init; }
+
         /// <summary>The answer includes the folders that others share with the user.</summary>
         internal bool WithShares { get; init; }
     }

@@ -137,13 +137,21 @@ internal sealed class ImapLogin
             return;
         }
 
+        var subscribe = new MailboxChange.Subscribe(
+            [FolderName.Inbox, .. FirstFolders.Select(static folder => folder.Name)], IsSubscribed: true);
         session.Ask(
-            new ImapEffect.Change(new MailboxChange.CreateFolders(FirstFolders)),
-            _ => session.Ask(
-                new ImapEffect.Change(new MailboxChange.Subscribe(
-                    [FolderName.Inbox, .. FirstFolders.Select(static folder => folder.Name)], IsSubscribed: true)),
-                _ => Say(session),
-                () => Say(session)),
+            new ImapEffect.Change(new MailboxChange.CreateFolders(FirstFolders) { Subscriptions = subscribe.Names }),
+            created =>
+            {
+                if (created.HasSubscribed)
+                {
+                    Say(session);
+                }
+                else
+                {
+                    session.Ask(new ImapEffect.Change(subscribe), _ => Say(session), () => Say(session));
+                }
+            },
             () => Say(session));
     }
 

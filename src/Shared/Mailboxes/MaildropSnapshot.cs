@@ -11,4 +11,25 @@ public sealed record MaildropSnapshot(
     MailboxId Mailbox,
     long Generation,
     ImmutableArray<MessageEntry> Messages,
-    ForeignUniqueIds? ForeignUniqueIds = null);
+    ForeignUniqueIds? ForeignUniqueIds = null)
+{
+    /// <summary>Returns the position of a message, or -1 if the snapshot does not have it.</summary>
+    internal int IndexOf(MessageNumber number)
+    {
+        var low = 0;
+        var high = Messages.Length - 1;
+        while (low <= high)
+        {
+            var middle = low + ((high - low) / 2);
+            var order = Messages[middle].Number.CompareTo(number);
+            if (order == 0)
+            {
+                return middle;
+            }
+
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
+        }
+
+        return -1;
+    }
+}

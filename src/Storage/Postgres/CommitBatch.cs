@@ -213,7 +213,10 @@ internal sealed class CommitBatch
             return "a staged chunk is out of range";
         }
 
-        if (!TryTouchStaged(chunk.Body.Value))
+        var follows = Columns.StageBody is [.., var last] && last == chunk.Body.Value
+            && _stagedBy[last] == _units.Count && Columns.StageSequence[^1] == chunk.Sequence - 1
+            && Columns.StageLength[^1] == BodyLayout.ChunkOctets;
+        if (!follows && !TryTouchStaged(chunk.Body.Value))
         {
             return "a staged chunk does not follow the one before it";
         }

@@ -57,6 +57,18 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
         + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2";
 
+    /// <summary>
+    /// Keeps the id of the folder named $2 until the end of PostgreSQL's transaction, so that a concurrent rename
+    /// cannot make the statements of one batch read different folders.
+    /// </summary>
+    private const string PinFolder =
+        "SELECT set_config('mailcluster.folder', coalesce((SELECT id FROM (SELECT * FROM folder WHERE name <> '' "
+        + "AND (mailbox, name) >= ($1, $2) ORDER BY mailbox, name LIMIT 1) f WHERE mailbox = $1 AND name = $2), 0)"
+        + "::text, true)::bigint";
+
+    private static readonly string s_findPinnedHead = OfPinned(FindHead);
+    private static readonly string s_listPinnedMessages = OfPinned(ListMessages);
+
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
     public ValueTask<MailboxFolders?> ListAsync(
@@ -86,21 +98,24 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
         engine.ReadAsync(async session =>
         {
-            // No folder's name has a NUL or a lone surrogate, and neither can be sent to PostgreSQL.
-            var isText = !name.EnumerateRunes().Any(static rune => rune.Value is 0 or 0xFFFD);
-            var rows = !isText ? [] : await session.ListAsync(
-                FindFolder, static row => (Folder: ReadFolder(row, withCounts: true), IsSubscribed: row.Number(12) > 0),
-                mailbox.Value, name).ConfigureAwait(false);
-            if (rows.IsEmpty && (await HeadAsync(session, mailbox, FolderId.Inbox).ConfigureAwait(false)).IsEmpty)
-            {
-                return null;
-            }
-
-            return new MailboxFolders(
-                [.. rows.Select(static row => row.Folder)],
-                [.. rows.Where(static row => row.IsSubscribed).Select(static row => row.Folder.Name)], IsNew: false);
+            var named = Named(mailbox, name);
+            await named.RunAsync(session).ConfigureAwait(false);
+            return await FoldersOfAsync(session, mailbox, named.Rows).ConfigureAwait(false);
         },
         cancellationToken);
+
+    /// <remarks>Only a cluster calls it, so it may use the dialect of PostgreSQL.</remarks>
+    ValueTask<(MailboxFolders? Folders, FolderView? View)> IFolderStore.FindWithViewAsync(
+        MailboxId mailbox, string name, FolderView? known) =>
+        engine.ReadAsync(async session =>
+        {
+            var named = Named(mailbox, name);
+            var view = known is null ? await LoadNamedAsync(session, mailbox, named).ConfigureAwait(false)
+                : await ReadChangesAsync(session, mailbox, known, named).ConfigureAwait(false) is { } delta
+                    ? known.With(delta) : null;
+            return (await FoldersOfAsync(session, mailbox, named.Rows).ConfigureAwait(false), view);
+        },
+        CancellationToken.None);
 
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
@@ -116,30 +131,13 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
             var (heads, keywords) = (HeadOf(mailbox, folder), KeywordsOf(mailbox));
             var messages = new SqlLookup<FolderMessage>(ListMessages, Read, mailbox.Value, (long)folder.Value, 0L);
             await session.LookUpAsync(heads, messages, keywords).ConfigureAwait(false);
-            return heads.Rows is not [var head] ? null : new FolderView(
-                folder, head.Validity, head.Next, head.Highest, keywords.Rows,
-                ByUid(head.Known(messages.Rows)).AsSpan());
+            return heads.Rows is [var head] ? head.ViewOf(folder, keywords.Rows, messages.Rows) : null;
         },
         cancellationToken);
 
     public ValueTask<FolderDelta?> ReadChangesAsync(
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken) =>
-        engine.ReadAsync(async session =>
-        {
-            var (heads, keywords) = (HeadOf(mailbox, since.Folder), KeywordsOf(mailbox));
-            var removed = RemovedFrom(mailbox, since.Folder, since.HighestModSeq);
-            var messages = new SqlLookup<FolderMessage>(
-                ListChanges, Read, mailbox.Value, (long)since.Folder.Value,
-                since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value, since.HighestModSeq.Value);
-            await session.LookUpAsync(heads, messages, keywords, removed).ConfigureAwait(false);
-
-            // The tombstone floor is per mailbox. An unchanged folder has not lost any removal below it.
-            return heads.Rows is not [var head] || head.Validity != since.UidValidity
-                || (head.Floor > since.HighestModSeq.Value && head.Highest != since.HighestModSeq)
-                ? null
-                : new FolderDelta(head.Highest, head.Next, keywords.Rows, head.Known(messages.Rows), removed.Rows);
-        },
-        cancellationToken);
+        engine.ReadAsync(session => ReadChangesAsync(session, mailbox, since), cancellationToken);
 
     public async ValueTask<bool> IsCurrentAsync(
         MailboxId mailbox, FolderView view, CancellationToken cancellationToken) =>
@@ -156,6 +154,53 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
             return heads.Rows is not [var head] || head.Floor > since.Value ? null : removed.Rows;
         },
         cancellationToken);
+
+    private static string OfPinned(string sql) => sql
+        .Replace("$2", "(SELECT current_setting('mailcluster.folder')::bigint)", StringComparison.Ordinal)
+        .Replace("$3", "0", StringComparison.Ordinal);
+
+    private static SqlLookup<(FolderRow Folder, bool IsSubscribed)> Named(MailboxId mailbox, string name)
+    {
+        // No folder's name is empty or has a NUL or a lone surrogate. The last two cannot be sent to PostgreSQL.
+        var isText = !name.EnumerateRunes().Any(static rune => rune.Value is 0 or 0xFFFD);
+        return new(
+            FindFolder, static row => (ReadFolder(row, withCounts: true), row.Number(12) > 0), mailbox.Value,
+            isText ? name : "");
+    }
+
+    private static async ValueTask<MailboxFolders?> FoldersOfAsync(
+        ISqlSession session, MailboxId mailbox, ImmutableArray<(FolderRow Folder, bool IsSubscribed)> rows) =>
+        rows.IsEmpty && (await HeadAsync(session, mailbox, FolderId.Inbox).ConfigureAwait(false)).IsEmpty ? null : new(
+            [.. rows.Select(static row => row.Folder)],
+            [.. rows.Where(static row => row.IsSubscribed).Select(static row => row.Folder.Name)], IsNew: false);
+
+    private static async ValueTask<FolderView?> LoadNamedAsync(ISqlSession session, MailboxId mailbox, SqlLookup named)
+    {
+        var pinned = new SqlLookup<FolderId>(PinFolder, static row => new((int)row.Number(0)), named.Values);
+        var heads = new SqlLookup<Head>(s_findPinnedHead, Head.Read, mailbox.Value);
+        var messages = new SqlLookup<FolderMessage>(s_listPinnedMessages, Read, mailbox.Value);
+        var keywords = KeywordsOf(mailbox);
+        await session.LookUpAsync(named, pinned, heads, messages, keywords).ConfigureAwait(false);
+        return heads.Rows is [var head] ? head.ViewOf(pinned.Rows[0], keywords.Rows, messages.Rows) : null;
+    }
+
+    /// <param name="before">Other lookups for the same round trip.</param>
+    private static async ValueTask<FolderDelta?> ReadChangesAsync(
+        ISqlSession session, MailboxId mailbox, FolderView since, params SqlLookup[] before)
+    {
+        var (heads, keywords) = (HeadOf(mailbox, since.Folder), KeywordsOf(mailbox));
+        var removed = RemovedFrom(mailbox, since.Folder, since.HighestModSeq);
+        var messages = new SqlLookup<FolderMessage>(
+            ListChanges, Read, mailbox.Value, (long)since.Folder.Value,
+            since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value, since.HighestModSeq.Value);
+        await session.LookUpAsync([.. before, heads, messages, keywords, removed]).ConfigureAwait(false);
+
+        // The tombstone floor is per mailbox. An unchanged folder has not lost any removal below it.
+        return heads.Rows is not [var head] || head.Validity != since.UidValidity
+            || (head.Floor > since.HighestModSeq.Value && head.Highest != since.HighestModSeq)
+            ? null
+            : new FolderDelta(head.Highest, head.Next, keywords.Rows, head.Known(messages.Rows), removed.Rows);
+    }
 
     private static SqlLookup<Uid> RemovedFrom(MailboxId mailbox, FolderId folder, ModSeq since) => new(
         "SELECT uid FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
@@ -213,6 +258,9 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         public static Head Read(ISqlRow row) => new(
             new UidValidity((uint)row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
             row.Number(3));
+
+        public FolderView ViewOf(FolderId folder, ImmutableArray<string> keywords, ImmutableArray<FolderMessage> all) =>
+            new(folder, Validity, Next, Highest, keywords, ByUid(Known(all)).AsSpan());
 
         /// <summary>Leaves out the messages that arrived after these counters were read.</summary>
         public ImmutableArray<FolderMessage> Known(ImmutableArray<FolderMessage> messages)

@@ -13,11 +13,13 @@ internal static class TraceSql
         "INSERT INTO trace_block (id, events, keys, octets) VALUES ($1, $2, $3, $4) "
         + "ON CONFLICT (id) DO UPDATE SET events = excluded.events, keys = excluded.keys, octets = excluded.octets";
 
-    /// <summary>Adds traffic counts. $1 is the month, $2 to $5 are the counts, and $6 is the mailbox.</summary>
-    public const string AddTraffic =
-        "INSERT INTO traffic (month, tenant, domain, mailbox, received, received_octets, fetched, fetched_octets) "
-        + "SELECT $1, a.tenant, a.domain, a.id, $2, $3, $4, $5 FROM account a WHERE a.id = $6 "
-        + "ON CONFLICT (month, tenant, domain, mailbox) DO UPDATE SET received = traffic.received + excluded.received, "
+    /// <summary>The number of mailboxes whose traffic is written by one query and one insert.</summary>
+    public const int TrafficPerInsert = 4000;
+
+    public const string ListTrafficOwners = "SELECT id, tenant, domain FROM account WHERE id = ANY ($1) ORDER BY id";
+
+    public const string AddToTraffic =
+        "ON CONFLICT (month, tenant, domain, mailbox) DO UPDATE SET received = traffic.received + excluded.received, "
         + "received_octets = traffic.received_octets + excluded.received_octets, "
         + "fetched = traffic.fetched + excluded.fetched, "
         + "fetched_octets = traffic.fetched_octets + excluded.fetched_octets";

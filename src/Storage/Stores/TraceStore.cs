@@ -22,11 +22,9 @@ internal sealed class TraceStore(
                     _ = await WriteAsync(session, block).ConfigureAwait(false);
                 }
 
-                foreach (var (mailbox, more) in traffic)
+                foreach (var some in traffic.Chunk(TraceSql.TrafficPerInsert))
                 {
-                    _ = await session.RunAsync(
-                        TraceSql.AddTraffic, (long)month, more.Received, more.ReceivedOctets, more.Fetched,
-                        more.FetchedOctets, mailbox).ConfigureAwait(false);
+                    await AddTrafficAsync(session, month, some.ToDictionary()).ConfigureAwait(false);
                 }
 
                 return true;
@@ -116,6 +114,27 @@ internal sealed class TraceStore(
     /// <summary>Writes a block inside the caller's transaction.</summary>
     public static ValueTask<int> WriteAsync(ISqlSession session, TraceBlock block) => session.RunAsync(
         TraceSql.WriteBlock, block.Id, (long)block.Events, block.Keys.ToArray(), block.Octets.ToArray());
+
+    /// <summary>All nodes write the rows in the order of their mailboxes, so they cannot deadlock.</summary>
+    private static async ValueTask AddTrafficAsync(ISqlSession session, long month, Dictionary<long, MailTraffic> more)
+    {
+        var owners = await session.ListAsync(
+            TraceSql.ListTrafficOwners, static row => (Id: row.Number(0), Tenant: row.Number(1), Domain: row.Number(2)),
+            more.Keys.ToArray()).ConfigureAwait(false);
+        await session.InsertAsync(
+            "traffic",
+            [
+                new("month", Enumerable.Repeat(month, owners.Length).ToArray()),
+                new("tenant", owners.Select(static owner => owner.Tenant).ToArray()),
+                new("domain", owners.Select(static owner => owner.Domain).ToArray()),
+                new("mailbox", owners.Select(static owner => owner.Id).ToArray()),
+                new("received", owners.Select(owner => more[owner.Id].Received).ToArray()),
+                new("received_octets", owners.Select(owner => more[owner.Id].ReceivedOctets).ToArray()),
+                new("fetched", owners.Select(owner => more[owner.Id].Fetched).ToArray()),
+                new("fetched_octets", owners.Select(owner => more[owner.Id].FetchedOctets).ToArray()),
+            ],
+            TraceSql.AddToTraffic).ConfigureAwait(false);
+    }
 
     private static DateTimeOffset Date(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

@@ -31,6 +31,7 @@ internal static class ChangeWire
             {
                 Names = { create.Folders.Select(static folder => folder.Name) },
                 SpecialUses = { create.Folders.Select(static folder => folder.SpecialUse ?? "") },
+                Subscriptions = { create.Subscriptions },
             },
         },
         MailboxChange.RenameFolders rename => new()
@@ -81,7 +82,10 @@ internal static class ChangeWire
             Wire.FolderChange.ChangeOneofCase.Put => (Read(change.Put), BodiesOf(change.Put)),
             Wire.FolderChange.ChangeOneofCase.Create => (new MailboxChange.CreateFolders(
                 [.. change.Create.Names.Zip(change.Create.SpecialUses, static (name, use) =>
-                    new NewFolder(name, use.Length > 0 ? use : null))]), []),
+                    new NewFolder(name, use.Length > 0 ? use : null))])
+            {
+                Subscriptions = [.. change.Create.Subscriptions],
+            }, []),
             Wire.FolderChange.ChangeOneofCase.Rename => (new MailboxChange.RenameFolders(
                 [.. change.Rename.Folders.Zip(change.Rename.Names, static (folder, name) =>
                     (new FolderId(folder), name))]), []),
@@ -107,11 +111,15 @@ internal static class ChangeWire
         Modseq = changed.ModSeq.Value,
         UidValidity = changed.UidValidity.Value,
         FirstUid = changed.FirstUid.Value,
+        HasSubscribed = changed.HasSubscribed,
     };
 
     public static MailboxChanged Read(Wire.MailboxChangeEnded ended) => new(
         (ChangeOutcome)ended.Outcome, new ModSeq(ended.Modseq), new UidValidity(ended.UidValidity),
-        new Uid(ended.FirstUid));
+        new Uid(ended.FirstUid))
+    {
+        HasSubscribed = ended.HasSubscribed,
+    };
 
     private static Wire.ImportIntoFolder Write(
         MailboxChange.Import import, ImmutableArray<StoreOperation.InsertBody> bodies)

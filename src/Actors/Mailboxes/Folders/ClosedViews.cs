@@ -31,6 +31,9 @@ internal sealed class ClosedViews(int messagesMax)
         }
     }
 
+    public FolderView? Find(MailboxId mailbox, FolderId folder) =>
+        _byFolder.GetValueOrDefault((mailbox, folder))?.Value.View;
+
     /// <summary>Removes and returns a folder's view, or returns null if it is not cached.</summary>
     public FolderView? Take(MailboxId mailbox, FolderId folder)
     {

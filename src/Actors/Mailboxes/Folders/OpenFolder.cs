@@ -97,6 +97,18 @@ public sealed class OpenFolder
         Changed?.Invoke();
     }
 
+    /// <summary>Takes a view that was read elsewhere as the base of the next read, if it is newer.</summary>
+    internal void Offer(FolderView view)
+    {
+        lock (_gate)
+        {
+            if (!_isReading && !(_view?.HighestModSeq.Value >= view.HighestModSeq.Value))
+            {
+                (_view, _readVersion) = (view, 0);
+            }
+        }
+    }
+
     private ValueTask<FolderView?> GetAsync(ModSeq atLeast, bool asksStore)
     {
         Task<FolderView?> read;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -19,6 +20,8 @@ public sealed partial class OpenFolders : IDisposable
     /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>
     private const int CountedInMemoryMax = 4096;
 
+    private const int SelectedNamesMax = 64 * 1024;
+
     private readonly Lock _gate = new();
     private readonly ClosedViews _closed = new(ClosedMessagesMax);
     private readonly Dictionary<MailboxId, List<OpenFolder>> _open = [];
@@ -27,9 +30,13 @@ public sealed partial class OpenFolders : IDisposable
     private readonly SplitChanges _changes;
     private readonly FolderSubscriptions? _subscriptions;
 
+    /// <summary>The folder that a name meant when it was last selected. It only suggests a view to reuse.</summary>
+    private readonly BoundedCache<(MailboxId, string), FolderId> _selected;
+
     public OpenFolders(IFolderStore store, MailboxRegion region)
     {
         (_store, _region) = (store, region);
+        _selected = new(SelectedNamesMax, TimeSpan.FromDays(1), region.Time);
         _changes = new SplitChanges(store, region.Options, region.ChangeAsync);
         _subscriptions = region.Relay is { } relay ? new FolderSubscriptions(relay, FoldersOf) : null;
     }
@@ -62,6 +69,36 @@ public sealed partial class OpenFolders : IDisposable
     internal ValueTask<MailboxFolders?> FindAsync(
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
         _store.FindAsync(mailbox, name, cancellationToken);
+
+    /// <inheritdoc cref="IFolderStore.FindWithViewAsync"/>
+    internal async ValueTask<(MailboxFolders? Folders, FolderView? View)> FindWithViewAsync(
+        MailboxId mailbox, string name)
+    {
+        if (AreExact)
+        {
+            return (await FindAsync(mailbox, name, CancellationToken.None), null);
+        }
+
+        FolderView? known = null;
+        var id = FolderId.Inbox;
+        if (name == FolderName.Inbox || _selected.TryGet((mailbox, name), out id))
+        {
+            lock (_gate)
+            {
+                known = _closed.Find(mailbox, id);
+            }
+
+            known ??= Array.Find(FoldersOf(mailbox), open => open.Folder == id)?.View;
+        }
+
+        var found = await _store.FindWithViewAsync(mailbox, name, known);
+        if (name != FolderName.Inbox && found.Folders?.Find(name) is { } folder)
+        {
+            _selected.Set((mailbox, name), folder.Id);
+        }
+
+        return found;
+    }
 
     /// <inheritdoc cref="KnownFolders.FindAsync"/>
     internal ValueTask<FolderId?> FindIdAsync(MailboxId mailbox, string name) =>

@@ -1,5 +1,6 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes.Folders;
 
@@ -18,6 +19,7 @@ internal sealed class SelectedFolder
     private long _version;
     private bool _isSynchronized;
     private Uid _uidNext;
+    private FolderView? _first;
 
     /// <param name="isReadOnly">New messages stay \Recent for other sessions.</param>
     public SelectedFolder(OpenFolders folders, RecentMarks marks, MailboxId mailbox, FolderId folder, bool isReadOnly)
@@ -41,11 +43,21 @@ internal sealed class SelectedFolder
     /// <param name="wake">Is called on any thread at each change. Null stops the notifications.</param>
     public void Watch(Action? wake) => _wake = wake;
 
+    /// <summary>Makes the first refresh return a view that was read during the current command (I11).</summary>
+    public void BeginWith(FolderView view)
+    {
+        _first = view;
+        _folder.Offer(view);
+    }
+
     public async ValueTask<OpenedFolder?> RefreshAsync(ModSeq atLeast)
     {
         var version = _folder.Version;
-        var view = await (_isSynchronized ? _folder.RefreshAsync(atLeast) : _folder.SynchronizeAsync(atLeast));
-        (_version, _isSynchronized) = (version, true);
+        var view = _first
+            ?? await (_isSynchronized ? _folder.RefreshAsync(atLeast) : _folder.SynchronizeAsync(atLeast));
+
+        // The first view may be newer than the shared one, and precedes the notifications. So the next refresh reads.
+        (_version, _isSynchronized, _first) = (version, _first is null, null);
         if (view is null || view.UidNext == _uidNext)
         {
             return new(view, IsExact: true);

@@ -14,7 +14,7 @@ namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
 /// Receives one message. Its beginning (the head) stays in memory, and the rest is staged in the store in chunks as it
-/// arrives. A connection never holds more than the head and one chunk (invariant I8).
+/// arrives. A connection holds the head, and one chunk or one of the node's <see cref="TransferBuffers"/> (I8).
 /// </summary>
 internal sealed class BodySpool : IIncoming, IStagedMessage
 {
@@ -121,7 +121,7 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
 
     public ValueTask StoreAsync(bool isWhole) =>
         isWhole && (_isDotStuffed || _isLastChunk) ? FinishAsync()
-        : _chunkLength == BodyLayout.ChunkOctets && !_isDropping ? StageAsync()
+        : _chunkLength == _chunk?.Length && !_isDropping ? StageAsync()
         : ValueTask.CompletedTask;
 
     /// <summary>
@@ -397,7 +397,7 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
         {
             if (_headLength >= _headOctetsMax)
             {
-                _chunk = ArrayPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
+                _chunk = _staging.TryRentRun() ?? ArrayPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
                 return ChunkRoom();
             }
 
@@ -421,7 +421,7 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
             Keep(_chunk.AsSpan(0, 1));
         }
 
-        return _chunk.AsSpan(_chunkLength, BodyLayout.ChunkOctets - _chunkLength);
+        return _chunk.AsSpan(_chunkLength);
     }
 
     private void GrowHead()
@@ -475,9 +475,8 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
         if (!IsFaulty)
         {
             var outcome =
-                await _staging.StageAsync(_chunks + 1, _chunk.AsMemory(0, _chunkLength), CancellationToken.None)
-                .ConfigureAwait(false);
-            _chunks++;
+                await _staging.StageRunAsync(_chunks + 1, _chunk.AsMemory(0, _chunkLength)).ConfigureAwait(false);
+            _chunks += (_chunkLength + BodyLayout.ChunkOctets - 1) / BodyLayout.ChunkOctets;
             _fault = outcome switch
             {
                 CommitOutcome.Committed => BodyFault.None,
@@ -491,10 +490,9 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
 
     private void ReturnChunk()
     {
-        if (_chunk is not null)
+        if (Interlocked.Exchange(ref _chunk, null) is { } chunk)
         {
-            ArrayPool<byte>.Shared.Return(_chunk);
-            _chunk = null;
+            _staging.Buffers.Return(chunk);
         }
     }
 }

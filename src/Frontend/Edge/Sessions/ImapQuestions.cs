@@ -20,7 +20,7 @@ internal sealed class ImapQuestions(
     {
         ImapEffect.Refresh refresh => await access.RefreshAsync(refresh.AtLeast).ConfigureAwait(false),
         ImapEffect.ListFolders { Only: { } name } find =>
-            (await access.FindAsync(name, find.Needs).ConfigureAwait(false)).Either,
+            (await access.FindAsync(name, find.Needs, find.WillOpen).ConfigureAwait(false)).Either,
         ImapEffect.ListFolders list => await access.ListAsync(list.WithCounts, list.WithShares).ConfigureAwait(false),
         ImapEffect.CountFolder count => (await access.CountAsync(count.Folder).ConfigureAwait(false)).Either,
         ImapEffect.OpenFolder open => await OpenAsync(open).ConfigureAwait(false),

@@ -9,13 +9,13 @@ using MailCluster.Shared.Wire;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>
-/// Sends a message to a POP3 client: in one piece if it was read ahead, and otherwise 64 KiB at a time from the store.
+/// Sends a message to a POP3 client: in one piece if it was read ahead, and otherwise piece by piece from the store.
 /// </summary>
 /// <param name="bodyLines">The number of body lines for TOP; null for the whole message.</param>
-internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore bodies, ILogger log)
-    : IOutgoing
+internal sealed class MessageOut(
+    MessageEntry entry, int? bodyLines, IBodyStore bodies, TransferBuffers buffers, ILogger log) : IOutgoing
 {
-    /// <summary>The size of one read. It also bounds the memory of a RETR, apart from the pipe.</summary>
+    /// <summary>The size of one read, unless one of the node's <see cref="TransferBuffers"/> is free.</summary>
     private const int ReadOctets = 64 * 1024;
 
     /// <summary>TOP first reads only what needs no object, leaving room for a downgraded header.</summary>
@@ -41,7 +41,9 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
                 return SendVerdict.Sent;
             }
 
-            _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(ReadOctets, Math.Max(entry.Octets, 512u)));
+            var isLarge = bodyLines is null && entry.Octets > ReadOctets && !bodies.MayBeObject(entry.Octets);
+            _buffer = (isLarge ? buffers.TryRent() : null)
+                ?? ArrayPool<byte>.Shared.Rent((int)Math.Min(ReadOctets, Math.Max(entry.Octets, 512u)));
             var isTopOfObject = bodyLines is not null && bodies.MayBeObject(entry.Octets);
             var count = await bodies.ReadMessageAsync(
                 snapshot.Mailbox, entry.Number, entry.Body, isTopOfObject ? _buffer.AsMemory(0, TopOctets) : _buffer,
@@ -116,7 +118,7 @@ internal sealed class MessageOut(MessageEntry entry, int? bodyLines, IBodyStore 
         if (_buffer is { } buffer)
         {
             _buffer = null;
-            ArrayPool<byte>.Shared.Return(buffer);
+            buffers.Return(buffer);
         }
     }
 

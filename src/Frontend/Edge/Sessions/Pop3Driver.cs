@@ -22,7 +22,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     private readonly EffectQueue<Pop3Effect> _effects = new();
     private readonly SessionLogin _login = new(turns, Protocol, services);
     private IBodyStore _bodies = services.Bodies;
-    private ReadAhead _ahead = new(services.Bodies);
+    private ReadAhead _ahead = NewReadAhead(services, services.Bodies);
     private MaildropSnapshot? _snapshot;
     private string? _source;
     private MessageOut? _message;
@@ -146,6 +146,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         _ahead.Release();
     }
 
+    private static ReadAhead NewReadAhead(EdgeServices services, IBodyStore bodies) =>
+        new(bodies, services.IsSingleNode ? null : new(services.Maildrops, services.Time));
+
     private void Answer(Pop3Answer answer)
     {
         session.Answer(answer, _effects.List);
@@ -186,7 +189,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
             {
                 (snapshot, _bodies) = await services.Surrogates.ShowAsync(snapshot, CancellationToken.None)
                     .ConfigureAwait(false);
-                _ahead = new(_bodies);
+                _ahead = NewReadAhead(services, _bodies);
             }
 
             return snapshot;
@@ -230,7 +233,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     {
         _isWhole = send.BodyLines is null;
         _entry = send.Entry;
-        var message = _message = new MessageOut(send.Entry, send.BodyLines, _bodies, services.Log);
+        var message = _message = new MessageOut(send.Entry, send.BodyLines, _bodies, services.Buffers, services.Log);
         turns.Ask(message.OpenAsync(_ahead, _snapshot!), verdict =>
         {
             turns.Connection.WantRest(_ahead.IsHolding);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -11,7 +12,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Prefetched data is used only if nothing has since been removed from the mailbox
 /// (<see cref="IBodyStore.RemovalStamp"/>). The buffer is released when the client goes idle.
 /// </summary>
-internal sealed class ReadAhead(IBodyStore bodies)
+/// <param name="owner">Replaces the stamp in a cluster, where other nodes remove messages too. Otherwise null.</param>
+internal sealed class ReadAhead(IBodyStore bodies, RemovalCheck? owner)
 {
     // Larger than a stored head, so that a typical message with an attachment needs only one read.
     private const int Octets = 128 * 1024;
@@ -44,14 +46,25 @@ internal sealed class ReadAhead(IBodyStore bodies)
     /// Returns the whole message if it was or can be prefetched, or null if the caller must read it normally. The bytes
     /// are valid until the next call.
     /// </summary>
-    public async ValueTask<ReadOnlyMemory<byte>?> TakeAsync(MaildropSnapshot snapshot, MessageEntry entry)
+    public ValueTask<ReadOnlyMemory<byte>?> TakeAsync(MaildropSnapshot snapshot, MessageEntry entry) =>
+        owner is null ? FindAsync(snapshot, entry) : FindPresentAsync(owner, snapshot, entry);
+
+    private async ValueTask<ReadOnlyMemory<byte>?> FindPresentAsync(
+        RemovalCheck check, MaildropSnapshot snapshot, MessageEntry entry)
+    {
+        var octets = check.IsUsable ? await FindAsync(snapshot, entry).ConfigureAwait(false) : null;
+        return octets is not null && await check.IsPresentAsync(snapshot, entry.Number).ConfigureAwait(false)
+            ? octets : null;
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>?> FindAsync(MaildropSnapshot snapshot, MessageEntry entry)
     {
         if (TryTake(snapshot, entry, out var octets))
         {
             return octets;
         }
 
-        var index = IndexOf(snapshot.Messages, entry.Number);
+        var index = snapshot.IndexOf(entry.Number);
         // A client that fetches the first message is expected to fetch all in order.
         var isSequential = index == 0 || (index > 0 && snapshot.Messages[index - 1].Body == _lastServed);
         _lastServed = entry.Body;
@@ -90,10 +103,28 @@ internal sealed class ReadAhead(IBodyStore bodies)
         // Take the stamp before the read, so that a removal during the read invalidates the data.
         pages.Stamp = bodies.RemovalStamp(snapshot.Mailbox);
         pages.Count = 0;
-        pages.Count = await bodies.ReadMessagesAsync(
-            snapshot.Mailbox, snapshot.Messages.AsMemory().Slice(index, count), pages.Buffer.AsMemory(0, Octets),
-            CancellationToken.None)
-            .ConfigureAwait(false);
+        var (entries, buffer) = (snapshot.Messages.AsMemory().Slice(index, count), pages.Buffer.AsMemory(0, Octets));
+        var reading = owner is null
+            ? bodies.ReadMessagesAsync(snapshot.Mailbox, entries, buffer, CancellationToken.None)
+            : ReadBodiesAsync(entries.Span, buffer);
+        pages.Count = await reading.ConfigureAwait(false);
+    }
+
+    /// <summary>Reads the bodies that fit. For a single one, an ordinary read is cheaper.</summary>
+    private ValueTask<int> ReadBodiesAsync(ReadOnlySpan<MessageEntry> entries, Memory<byte> buffer)
+    {
+        var (wanted, room) = (new List<BodyBeginning>(), (long)buffer.Length);
+        foreach (var entry in entries)
+        {
+            if ((room -= entry.Octets) < 0 || bodies.MayBeObject(entry.Octets))
+            {
+                break;
+            }
+
+            wanted.Add(new(entry.Body, (int)entry.Octets));
+        }
+
+        return wanted.Count < 2 ? new(0) : bodies.ReadBeginningsAsync(wanted.ToArray(), buffer, CancellationToken.None);
     }
 
     private bool TryTake(MaildropSnapshot snapshot, MessageEntry entry, out ReadOnlyMemory<byte> octets)
@@ -112,24 +143,5 @@ internal sealed class ReadAhead(IBodyStore bodies)
         pages.Next++;
         _lastServed = entry.Body;
         return true;
-    }
-
-    private static int IndexOf(ImmutableArray<MessageEntry> messages, MessageNumber number)
-    {
-        var low = 0;
-        var high = messages.Length - 1;
-        while (low <= high)
-        {
-            var middle = low + ((high - low) / 2);
-            var order = messages[middle].Number.CompareTo(number);
-            if (order == 0)
-            {
-                return middle;
-            }
-
-            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
-        }
-
-        return -1;
     }
 }

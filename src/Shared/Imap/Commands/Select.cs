@@ -29,7 +29,7 @@ internal static class Select
         }
 
         session.Leave();
-        Folders.Find(session, name, AccessRights.Read, (folder, all) => session.Ask(
+        Folders.FindToOpen(session, name, (folder, all) => session.Ask(
             new ImapEffect.OpenFolder(folder.Id, isReadOnly) { Access = folder.Access },
             opened =>
             {

@@ -96,7 +96,11 @@ public abstract record MailboxChange
     public sealed record EndImport(FolderId Folder) : MailboxChange;
 
     /// <summary>Creates folders. A folder that already exists is not an error.</summary>
-    public sealed record CreateFolders(ImmutableArray<NewFolder> Folders) : MailboxChange;
+    public sealed record CreateFolders(ImmutableArray<NewFolder> Folders) : MailboxChange
+    {
+        /// <summary>Names to subscribe to in the same commit; see <see cref="MailboxChanged.HasSubscribed"/>.</summary>
+        internal ImmutableArray<string> Subscriptions { get; init; } = [];
+    }
 
     public sealed record RenameFolders(ImmutableArray<(FolderId Folder, string Name)> Folders) : MailboxChange;
 
@@ -159,6 +163,9 @@ public sealed record MailboxChanged(
     /// tried. Empty if the change was not split.
     /// </summary>
     internal ImmutableArray<ChangePart> Parts { get; init; } = [];
+
+    /// <summary>True if subscriptions were made along with new folders. An owner of version 0.7 makes none.</summary>
+    internal bool HasSubscribed { get; init; }
 
     /// <summary>
     /// Returns the committed parts. A change that was not split counts as one part with this many messages.
