@@ -12,6 +12,9 @@ namespace MailCluster.Messages;
 /// </summary>
 internal sealed class MessageCache(IMessageCache store, CacheWriter writer, TimeProvider time)
 {
+    /// <summary>The number of entries that a search loads in one round trip.</summary>
+    public const int LookupMax = 4 * IMessageCache.ReadMost;
+
     /// <summary>The maximum number of envelopes in memory, at about 1 KB each.</summary>
     private const int HeadsMax = 32 * 1024;
 
@@ -48,8 +51,10 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask LookUpAsync(CachedText kind, IReadOnlyList<BodyId> bodies)
     {
-        foreach (var (body, _, octets) in await store.ReadAsync(kind, bodies, CancellationToken.None)
-            .ConfigureAwait(false))
+        var pages = await ReadGroup.ReadAllAsync(
+            bodies.Chunk(IMessageCache.ReadMost), some => store.ReadAsync(kind, some, CancellationToken.None))
+            .ConfigureAwait(false);
+        foreach (var (body, _, octets) in pages.SelectMany(static page => page))
         {
             if (kind == CachedText.Envelope && CachedForm.Head(octets) is { } head)
             {

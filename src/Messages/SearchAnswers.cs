@@ -32,8 +32,24 @@ internal sealed class SearchAnswers(
 
     private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
     {
-        var table = new SortTable(sort.View, sort.Order);
-        return new(table.Sort(await FindAsync(sort.Keys, sort.View, table.Add, table.Depth).ConfigureAwait(false)));
+        var view = sort.View;
+        var table = new SortTable(view, sort.Order, field => messages.Sorted.Find(mailbox, view.Folder, field));
+        try
+        {
+            var found = await FindAsync(sort.Keys, view, table.Add).ConfigureAwait(false);
+            int[] unknown = [.. found.Where(index => !table.IsComplete(index))];
+            var rest = unknown.Length == view.Count ? view : new(
+                view.Folder, view.UidValidity, view.UidNext, view.HighestModSeq, view.Keywords,
+                Array.ConvertAll(unknown, index => view[index]));
+            _ = await FindAsync(new([]), rest, (at, text) => table.Add(unknown[at], text), SearchDepth.Header)
+                .ConfigureAwait(false);
+            return new(table.Sort(found));
+        }
+        finally
+        {
+            // After a timeout, the next SORT continues with the keys that this one has read.
+            Array.ForEach(table.Columns, column => messages.Sorted.Keep(mailbox, view.Folder, column));
+        }
     }
 
     private async ValueTask<Threads> ThreadAsync(ImapEffect.Thread thread)

@@ -6,83 +6,60 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Messages;
 
 /// <summary>
-/// Implements SORT (RFC 5256 §3), with a row for each matching message and a column for each key. MailKit's sorting is
+/// Implements SORT (RFC 5256 §3), with a row for each message and a column for each key. MailKit's sorting is
 /// not used, because it compares whole subjects and addresses.
 /// </summary>
-internal sealed class SortTable(FolderView view, ImmutableArray<SortKey> order)
+internal sealed class SortTable(FolderView view, ImmutableArray<SortKey> order, Func<SortField, SortColumn?> earlier)
 {
-    private readonly Column[] _columns = [.. order.Select(key => new Column(key, view.Count))];
+    public SortColumn[] Columns { get; } =
+        [.. order.Select(key => new SortColumn(key.Field, view, earlier(key.Field)))];
 
-    /// <summary>How much of each message the keys need.</summary>
-    public SearchDepth Depth => order.All(static key => key.Field is SortField.Arrival or SortField.Size)
-        ? SearchDepth.View : SearchDepth.Header;
-
-    /// <summary>Adds the row of the message with this index in the view, and returns the index.</summary>
+    /// <summary>Fills in the row of the message with this index in the view, and returns the index.</summary>
+    /// <param name="text">If null, the keys that need a header are left as they are.</param>
     public int Add(int index, SearchedMessage? text)
     {
-        foreach (var column in _columns)
+        foreach (var column in Columns)
         {
-            column.Add(view[index], text);
+            if (!column.Has(index) && (text is not null || !column.NeedsHeader))
+            {
+                column.Set(index, view[index], text);
+            }
         }
 
         return index;
     }
 
-    /// <param name="indexes">The indexes that were added, in ascending order.</param>
+    public bool IsComplete(int index)
+    {
+        foreach (var column in Columns)
+        {
+            if (!column.Has(index))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Leaves out the messages whose header could not be read because they were deleted.</summary>
     public ImmutableArray<int> Sort(ImmutableArray<int> indexes)
     {
-        int[] rows = [.. Enumerable.Range(0, indexes.Length)];
+        int[] rows = [.. indexes.Where(IsComplete)];
         Array.Sort(rows, Compare);
-        return ImmutableCollectionsMarshal.AsImmutableArray(Array.ConvertAll(rows, row => indexes[row]));
+        return ImmutableCollectionsMarshal.AsImmutableArray(rows);
     }
 
     private int Compare(int left, int right)
     {
-        foreach (var column in _columns)
+        for (var key = 0; key < Columns.Length; key++)
         {
-            if (column.Compare(left, right) is not 0 and var difference)
+            if (Columns[key].Compare(left, right) is not 0 and var difference)
             {
-                return difference;
+                return order[key].IsReverse ? -difference : difference;
             }
         }
 
         return left.CompareTo(right);
-    }
-
-    /// <summary>The values of one key, which are either numbers or texts.</summary>
-    private sealed class Column(SortKey key, int rowsMax)
-    {
-        private readonly List<string> _texts = [];
-        private readonly List<long>? _numbers =
-            key.Field is SortField.Arrival or SortField.Date or SortField.Size ? new(rowsMax) : null;
-
-        public void Add(FolderMessage message, SearchedMessage? text)
-        {
-            if (_numbers is not null)
-            {
-                _numbers.Add(key.Field switch
-                {
-                    SortField.Arrival => message.InternalDate,
-                    SortField.Date => MessageOrder.SentDate(message, text!),
-                    _ => message.WireOctets,
-                });
-                return;
-            }
-
-            _texts.Add(SortText.Of(key.Field switch
-            {
-                SortField.Subject => BaseSubject.Of(text!.First("Subject") ?? ""),
-                SortField.DisplayFrom => text!.FirstDisplayName("From"),
-                SortField.DisplayTo => text!.FirstDisplayName("To"),
-                _ => text!.FirstMailbox(key.Field.ToString()),
-            }));
-        }
-
-        public int Compare(int left, int right)
-        {
-            var difference = _numbers?[left].CompareTo(_numbers[right])
-                ?? string.CompareOrdinal(_texts[left], _texts[right]);
-            return key.IsReverse ? -difference : difference;
-        }
     }
 }
