@@ -237,7 +237,8 @@ internal static class Composition
             PasswordLifetime = options.Accounts.MaxCachedLogons == 0 ? TimeSpan.Zero : new AccountOptions()
                 .PasswordLifetime,
         });
-        services.AddSingleton<AccountMetrics>().AddSingleton<AccountDirectory>().AddDirectories(options.Directories);
+        services.AddSingleton<AccountMetrics>().AddSingleton(AccountServices.Directory);
+        services.AddDirectories(options.Directories);
         services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
         services.AddSingleton(new MailboxOptions()).AddSingleton<MailboxMetrics>();
         services.AddSingleton(provider => new MailboxRegion(

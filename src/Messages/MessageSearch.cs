@@ -20,6 +20,8 @@ internal sealed class MessageSearch(
     /// <summary>The maximum total size at which <see cref="FewMessages"/> are read without the index.</summary>
     private const int FewOctets = 256 * 1024;
 
+    public SortColumns Sorted { get; } = new();
+
     /// <summary>
     /// Up to this many messages are read without the index, whose cost grows with the mailbox's size.
     /// </summary>
@@ -59,7 +61,7 @@ internal sealed class MessageSearch(
         var isKept = depth == SearchDepth.Header && keys.LooksOnlyAt(MessageHead.HasField);
         try
         {
-            foreach (var some in indexes.Chunk(IMessageCache.ReadMost))
+            foreach (var some in indexes.Chunk(MessageCache.LookupMax))
             {
                 await foreach (var (index, text) in isKept
                     ? ReadHeadsAsync(view, some, ahead) : ReadTextsAsync(view, some, depth, ahead))

@@ -53,6 +53,9 @@ public abstract record OutgoingText
 /// </summary>
 public interface IOutgoingMail
 {
+    /// <summary>Caches the signing keys of the sender's domain.</summary>
+    internal Task PrefetchAsync(string sender) => Task.CompletedTask;
+
     ValueTask<OutgoingText> PrepareAsync(
         Transfer transfer, PeerAbilities abilities, CancellationToken cancellationToken);
 

@@ -100,4 +100,7 @@ public interface IRouteFinder
 
     /// <inheritdoc cref="IRemoteTransport.HasOwnRoute"/>
     bool HasOwnRoute(QueueKey queue) => false;
+
+    /// <summary>Caches what <see cref="FindAsync"/> reads from the store.</summary>
+    internal Task PrefetchAsync(QueueKey queue) => Task.CompletedTask;
 }

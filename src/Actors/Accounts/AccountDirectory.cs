@@ -25,11 +25,18 @@ public sealed class AccountDirectory : IDisposable
     private readonly DirectoryCache _cache;
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
+        : this(store, null, options, time, metrics)
+    {
+    }
+
+    /// <inheritdoc cref="DirectoryCache(IDirectoryStore, INameLookup?, AccountOptions, TimeProvider, AccountMetrics)"/>
+    internal AccountDirectory(
+        IDirectoryStore store, INameLookup? sets, AccountOptions options, TimeProvider time, AccountMetrics metrics)
     {
         _store = store;
         _options = options;
         _metrics = metrics;
-        _cache = new(store, options, time, metrics);
+        _cache = new(store, sets, options, time, metrics);
     }
 
     /// <summary>
@@ -59,14 +66,14 @@ public sealed class AccountDirectory : IDisposable
                     : Unknown;
             }
 
-            if (await _cache.FindDomainAsync(DomainName.Fold(domain), cancellationToken) is null)
+            var isValid = AddressName.TryFold(localPart, domain, out var name);
+            var read = isValid ? await _cache.PrefetchAsync(name, UseFor(sender), cancellationToken) : null;
+            if (await _cache.FindDomainAsync(DomainName.Fold(domain), read, cancellationToken) is null)
             {
                 return NotLocal;
             }
 
-            return AddressName.TryFold(localPart, domain, out var name)
-                ? await ResolveAsync(name, localPart, sender, cancellationToken)
-                : Unknown;
+            return isValid ? await ResolveAsync(name, localPart, sender, read, cancellationToken) : Unknown;
         }
         catch (StoreUnavailableException)
         {
@@ -100,29 +107,33 @@ public sealed class AccountDirectory : IDisposable
     /// is returned, and the caller must refuse the login.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<AccountRecord?> FindLoginAsync(string user, CancellationToken cancellationToken)
-    {
-        if (!user.Contains('@'))
-        {
-            var first = await _cache.FirstDomainsAsync(cancellationToken);
-            if (first.Length != 1)
-            {
-                return null;
-            }
+    public ValueTask<AccountRecord?> FindLoginAsync(string user, CancellationToken cancellationToken) =>
+        FindLoginAsync(user, NameUse.Directory, cancellationToken);
 
-            return AddressName.TryFold(user, first[0].Name, out var bare)
-                ? (await _cache.FindNameAsync(bare, cancellationToken)).Account
-                : null;
+    /// <inheritdoc cref="FindLoginAsync(string, CancellationToken)"/>
+    internal async ValueTask<AccountRecord?> FindLoginAsync(string user, NameUse use, CancellationToken stop)
+    {
+        if (!user.Contains('@') && await _cache.FirstDomainsAsync(stop) is [var only])
+        {
+            user = $"{user}@{only.Name}";
         }
 
-        if (!AddressName.TryParse(user, out var name)
-            || await _cache.FindDomainAsync(name.Domain, cancellationToken) is null)
+        if (!AddressName.TryParse(user, out var name))
         {
             return null;
         }
 
-        return (await _cache.FindNameAsync(name, cancellationToken)).Account;
+        var read = await _cache.PrefetchAsync(name, use, stop);
+        return await _cache.FindDomainAsync(name.Domain, read, stop) is null
+            ? null : (await _cache.FindNameAsync(name, read, stop)).Account;
     }
+
+    /// <summary>Caches these addresses with one round trip, before they are resolved one by one.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask PrefetchAsync(IEnumerable<string> addresses, CancellationToken cancellationToken) =>
+        _ = await _cache.PrefetchAsync(
+            addresses.SelectMany(static one => AddressName.TryParse(one, out var name) ? new[] { name } : []),
+            NameUse.Directory, cancellationToken);
 
     /// <summary>
     /// Finds the one user whom an address stands for, through tags, aliases and domain aliases within its tenant. A
@@ -229,6 +240,8 @@ public sealed class AccountDirectory : IDisposable
             ? await FindHostedAsync(domain, cancellationToken)
             : await _cache.HostDomainAsync(cancellationToken))?.Tenant;
 
+    private static NameUse UseFor(ProvedSender? sender) => sender is null ? NameUse.Directory : NameUse.Delivery;
+
     private AliasExpansion NewExpansion(TenantId tenant, ProvedSender? sender = null) =>
         new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax) { Sender = sender };
 
@@ -250,12 +263,13 @@ public sealed class AccountDirectory : IDisposable
         }
 
         AliasExpansion? expansion = null;
+        NameSet? read = null;
         var depth = 0;
         while (true)
         {
             if (await FindTenantAsync(name.Domain, cancellationToken) is { } tenant)
             {
-                var (alias, account) = await _cache.FindRecipientAsync(name, cancellationToken);
+                var (alias, account) = await _cache.FindRecipientAsync(name, read, cancellationToken);
                 if (account?.Id == user.Account)
                 {
                     return true;
@@ -279,15 +293,17 @@ public sealed class AccountDirectory : IDisposable
                 return false;
             }
 
+            read = expansion.LevelOf(next) is { } level
+                ? await _cache.PrefetchAsync(level, NameUse.Directory, cancellationToken) : read;
             (name, depth) = (next.Name, next.Depth);
         }
     }
 
     /// <param name="spelling">The local part before it was folded, which a wildcard alias passes on.</param>
     private async ValueTask<RecipientVerdict> ResolveAsync(
-        AddressName name, string spelling, ProvedSender? sender, CancellationToken cancellationToken)
+        AddressName name, string spelling, ProvedSender? sender, NameSet? read, CancellationToken cancellationToken)
     {
-        var entry = await _cache.FindRecipientAsync(name, cancellationToken);
+        var entry = await _cache.FindRecipientAsync(name, read, cancellationToken);
         if (entry.Account is { IsAtRelayHost: true, Suspended: false }
             && await _cache.FindDomainAsync(name.Domain, cancellationToken) is { Relay: not null })
         {
@@ -338,10 +354,13 @@ public sealed class AccountDirectory : IDisposable
         expansion.Follow(
             origin, spelling, first.Alias!, 0, first.ActiveMailbox,
             new(RouteKind.Forward, tenant, first.Account?.Id ?? default), first.Account);
+        NameSet? read = null;
         while (expansion.TryNext(out var target))
         {
+            read = expansion.LevelOf(target) is { } level
+                ? await _cache.PrefetchAsync(level, UseFor(sender), cancellationToken) : read;
             var mayPassOn = JunkControl.RelayTarget.Accepts(target.Name.LocalPart);
-            var domain = await _cache.FindDomainAsync(target.Name.Domain, cancellationToken);
+            var domain = await _cache.FindDomainAsync(target.Name.Domain, read, cancellationToken);
             if (target.Confined is { } confined && domain?.Tenant != confined.Tenant)
             {
                 expansion.Keep(confined);
@@ -363,7 +382,7 @@ public sealed class AccountDirectory : IDisposable
                 continue;
             }
 
-            var entry = await _cache.FindRecipientAsync(target.Name, cancellationToken);
+            var entry = await _cache.FindRecipientAsync(target.Name, read, cancellationToken);
             expansion.Reach(domain.Tenant, entry.Account);
             if (await IsSuspendedAsync(target.Name, entry, cancellationToken))
             {

@@ -22,6 +22,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     private Dictionary<MailboxId, string>? _tagged;
     private bool _leavesTenant;
     private int _count;
+    private int _listedDepth;
 
     /// <summary>The local mailboxes, in the order found and without duplicates.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
@@ -49,6 +50,13 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// used.
     /// </summary>
     public bool LimitExceeded { get; private set; }
+
+    /// <summary>For the first target of each depth, returns the names of all at that depth. Otherwise null.</summary>
+    public IEnumerable<AddressName>? LevelOf(in Target taken)
+    {
+        (var isFirst, _listedDepth) = (taken.Depth > _listedDepth, taken.Depth);
+        return isFirst ? _targets.Select(static target => target.Name).Prepend(taken.Name) : null;
+    }
 
     public bool TryNext(out Target target)
     {

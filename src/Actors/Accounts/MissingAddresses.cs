@@ -28,7 +28,9 @@ internal static class MissingAddresses
         List<string> missing = [];
         try
         {
-            foreach (var address in addresses.Distinct(StringComparer.OrdinalIgnoreCase).Take(CheckedMax))
+            string[] some = [.. addresses.Distinct(StringComparer.OrdinalIgnoreCase).Take(CheckedMax)];
+            await accounts.PrefetchAsync(some, cancellationToken);
+            foreach (var address in some)
             {
                 if (address.LastIndexOf('@') is > 0 and var at
                     && await accounts.FindTenantAsync(address[(at + 1)..], cancellationToken) is { } owner

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
@@ -19,4 +20,15 @@ internal sealed record NameEntry(AliasRecord? Alias, AccountRecord? Account)
     /// </summary>
     public RecipientVerdict? Mailbox { get; } =
         Account is null ? null : new RecipientVerdict.Local([Account.Id.Mailbox]);
+
+    public static NameEntry Of(AddressName name, AliasRecord? alias, AccountRecord? account)
+    {
+        if (alias is not null && account is not null && alias.Domain != account.Domain)
+        {
+            // The Unicode and ASCII forms of the name were added as separate domains. The requested form wins.
+            return DomainName.Fold(alias.DomainName) == name.Domain ? new(alias, null) : new(null, account);
+        }
+
+        return alias is null && account is null ? Absent : new(alias, account);
+    }
 }

@@ -69,6 +69,16 @@ internal sealed class OwnerCache(
         return found;
     }
 
+    /// <summary>Take it before a read whose results go to <see cref="Fill"/> or <see cref="FillIsUsed"/>.</summary>
+    public long Version => _known.Version;
+
+    /// <summary>Whether anybody uses the feature, or null if that is not cached.</summary>
+    public bool? CachedIsUsed => _known.TryGet(Anybody, out var any) ? any : null;
+
+    public void Fill(long owner, bool uses, long version) => _known.Set(owner, uses, version);
+
+    public void FillIsUsed(bool any, long version) => _known.Set(Anybody, any, version);
+
     public void Invalidate(long owner)
     {
         _known.Remove(owner);

@@ -142,7 +142,7 @@ public sealed class PasswordVerifier : IDisposable
     {
         try
         {
-            var account = await _directory.FindLoginAsync(question.Address, cancellationToken);
+            var account = await _directory.FindLoginAsync(question.Address, NameUse.Login, cancellationToken);
             return new SaslAnswer.Account(
                 account is { Suspended: false, NeedsAppPassword: false, HasNoLogin: false }
                     ? Identity(account) with { Password = null } : null);
@@ -199,9 +199,9 @@ public sealed class PasswordVerifier : IDisposable
     /// password is still checked afterwards.
     /// </summary>
     private async ValueTask<AccountRecord?> FindAsync(string user, CancellationToken cancellationToken) =>
-        await _directory.FindLoginAsync(user, cancellationToken)
+        await _directory.FindLoginAsync(user, NameUse.Login, cancellationToken)
             ?? (_realms.AddressOf(user) is { } address
-                ? await _directory.FindLoginAsync(address, cancellationToken) : null);
+                ? await _directory.FindLoginAsync(address, NameUse.Login, cancellationToken) : null);
 
     /// <summary>
     /// Chooses the hashing queue by the name's domain alone, so that the wait does not reveal whether the user exists.

@@ -62,7 +62,11 @@ internal sealed class FolderSetup(OpenFolders folders)
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     public async ValueTask<bool> PrepareForJunkAsync(AcceptedMessage message)
     {
-        foreach (var mailbox in message.WithoutUserForwards().Mailboxes())
+        var lacking = await ReadGroup.ReadAllAsync<MailboxId, MailboxId?>(
+            message.WithoutUserForwards().Mailboxes(),
+            async mailbox => await folders.ListAsync(mailbox, withCounts: false, CancellationToken.None) is { } all
+                && !FolderPlan.ForJunk(all).IsEmpty ? mailbox : null);
+        foreach (var mailbox in lacking.OfType<MailboxId>())
         {
             var (outcome, _) = await ApplyAsync(mailbox, FolderPlan.ForJunk, CancellationToken.None);
             if (outcome == ChangeOutcome.Unavailable)

@@ -13,6 +13,8 @@ internal sealed class HeldMailboxes(OwnerCache held)
 {
     public const string Reason = "the mailbox is being moved from another server";
 
+    public OwnerCache Cache => held;
+
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public ValueTask<bool> ContainsAsync(MailboxId mailbox) => held.ContainsAsync(mailbox.Value);
 

@@ -42,6 +42,11 @@ internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, Clust
         var (body, all) = (message.Content(), default(Dictionary<MailboxId, string>));
         try
         {
+            if (mailboxes.Length > 1)
+            {
+                await quotas.PrefetchAsync(mailboxes);
+            }
+
             foreach (var recipient in message.Envelope.Recipients)
             {
                 foreach (var mailbox in recipient.Mailboxes)

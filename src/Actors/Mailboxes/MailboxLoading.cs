@@ -103,7 +103,7 @@ internal sealed class MailboxLoading(
             ? await quotas.FindAsync(mailbox, CancellationToken.None) : null;
         var image = loadsAll
             ? await dependencies.Store.LoadAsync(mailbox, CancellationToken.None)
-            : await dependencies.Store.LoadBriefAsync(
+            : dependencies.Preloaded.Take(mailbox) ?? await dependencies.Store.LoadBriefAsync(
                 mailbox, dependencies.Options.InboxListedMax, CancellationToken.None);
         return image is null || image.Folders.Any(IsInbox) ? new(ticket, image, quota) : throw new NoInboxException();
     }

@@ -39,9 +39,12 @@ public sealed record MailboxQuota(string Address, EffectiveLimits Limits, Tenant
 /// </summary>
 public sealed class MailboxQuotas : IDisposable
 {
+    private const int JustReadMax = 4096;
+
     private readonly IQuotaStore _store;
     private readonly QuotaMetrics _metrics;
     private readonly BoundedCache<MailboxId, MailboxQuota?> _quotas;
+    private readonly BoundedCache<MailboxId, long> _justRead;
     private readonly TenantQuotaCache _tenants;
     private volatile QuotaPolicy _policy;
 
@@ -51,6 +54,7 @@ public sealed class MailboxQuotas : IDisposable
         _policy = policy;
         _metrics = metrics;
         _quotas = new(policy.CacheEntries, policy.CacheLifetime, time);
+        _justRead = new(JustReadMax, TimeSpan.FromSeconds(1), time);
         _tenants = new TenantQuotaCache(store, time);
         store.Changed += _quotas.Clear;
     }
@@ -66,6 +70,22 @@ public sealed class MailboxQuotas : IDisposable
 
         var version = _quotas.Version;
         var levels = await _store.FindAsync(new LimitTarget.Mailbox(mailbox), cancellationToken);
+        return Fill(mailbox, levels, version);
+    }
+
+    /// <summary>Take it before a read whose results go to <see cref="Fill"/>.</summary>
+    internal long Version => _quotas.Version;
+
+    /// <summary>Passes the usage that was read with a recipient's address to the one check that follows.</summary>
+    internal void OfferUsage(MailboxId mailbox, long octets) => _justRead.Set(mailbox, octets);
+
+    /// <summary>Caches the limits of all these mailboxes in few round trips.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal Task PrefetchAsync(IEnumerable<MailboxId> mailboxes) => ReadGroup.ReadAllAsync(
+        mailboxes.Where(mailbox => Held(mailbox) is null), mailbox => FindAsync(mailbox, CancellationToken.None));
+
+    internal MailboxQuota? Fill(MailboxId mailbox, LimitLevels? levels, long version)
+    {
         var quota = levels is null ? null : new MailboxQuota(levels.Name, Of(levels), levels.Total);
         _quotas.Set(mailbox, quota, version);
         return quota;
@@ -131,7 +151,19 @@ public sealed class MailboxQuotas : IDisposable
     private async ValueTask<bool> HasRoomAsync(
         MailboxId mailbox, EffectiveLimits limits, long octets, CancellationToken cancellationToken) =>
         limits.Storage.Value is null
+        || (TakeUsage(mailbox) is { } used && limits.HasRoom(used, octets))
         || limits.HasRoom(await _store.UsedOctetsAsync(mailbox, cancellationToken), octets);
+
+    private long? TakeUsage(MailboxId mailbox)
+    {
+        if (!_justRead.TryGet(mailbox, out var octets))
+        {
+            return null;
+        }
+
+        _justRead.Remove(mailbox);
+        return octets;
+    }
 
     public void Dispose() => _store.Changed -= _quotas.Clear;
 

@@ -165,6 +165,8 @@ internal sealed record MailboxDependencies(
 
     public Folders.KnownFolders KnownFolders { get; } = new(Owners);
 
+    public PreloadedMailboxes Preloaded { get; } = new(Owners, Outstanding, Time);
+
     public ActorsMetrics ActorsMetrics { get; } = NodeSetup.Of(Shards.System).Metrics;
 
     public LiveEntities Live { get; } = new(Shards.System, Options.IdleTimeout / MailboxEntity.SweepsPerIdleTimeout);

@@ -21,6 +21,17 @@ internal sealed class OutstandingWrites
     private readonly List<(int[] Shards, IActorRef Waiting)> _waits = [];
     private int _waiting;
 
+    // The value of the clock when a write last ended. Many mailboxes share a slot; their number is a prime.
+    private readonly long[] _ended = new long[4093];
+    private long _clock;
+
+    /// <summary>Counts the writes that have ended.</summary>
+    public long Clock => Volatile.Read(ref _clock);
+
+    /// <summary>Returns true only if the mailbox has had no write in progress since the clock had this value.</summary>
+    public bool IsQuietSince(MailboxId mailbox, long clock) =>
+        !Any(mailbox) && Volatile.Read(ref EndedOf(mailbox)) <= clock;
+
     public bool Any(MailboxId mailbox) => _writes.ContainsKey(mailbox);
 
     /// <param name="held">A delivery that is not in the commit queue yet. A mailbox has at most one.</param>
@@ -60,6 +71,11 @@ internal sealed class OutstandingWrites
 
     public void End(MailboxId mailbox, CommitUnit? unit = null)
     {
+        lock (_gate)
+        {
+            Volatile.Write(ref EndedOf(mailbox), Interlocked.Increment(ref _clock));
+        }
+
         while (_writes.TryGetValue(mailbox, out var writes))
         {
             var held = unit is not null && ReferenceEquals(writes.Held?.Unit, unit) ? null : writes.Held;
@@ -97,6 +113,8 @@ internal sealed class OutstandingWrites
             _waiting -= _waits.RemoveAll(wait => ReferenceEquals(wait.Waiting, waiting));
         }
     }
+
+    private ref long EndedOf(MailboxId mailbox) => ref _ended[(ulong)mailbox.Value % (uint)_ended.Length];
 
     private void Look()
     {

@@ -44,10 +44,16 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private DateTimeOffset _resumesAt;
     private DateTimeOffset _backoffUntil;
     private bool _skipsBackoff;
+    private OutboundProtocol.Arrived? _cause;
 
-    public DomainActor(string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil)
+    // The queue whose rows were read along with the first list of queues, and the time up to which they were due.
+    private (QueueKey Queue, DateTimeOffset Until)? _firstRead;
+
+    /// <param name="cause">The new mail for which the actor is started, or null.</param>
+    public DomainActor(
+        string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil, OutboundProtocol.Arrived? cause)
     {
-        (_domain, _dependencies, _backoffUntil) = (domain, dependencies, backoffUntil);
+        (_domain, _dependencies, _backoffUntil, _cause) = (domain, dependencies, backoffUntil, cause);
         _pace = new DomainPace(_limits);
     }
 
@@ -57,16 +63,28 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         _isReadingQueues || _isPaused || _isRecordingBackoff
         || _tenants.Exists(rows => !IsInBackoff(rows) && (!rows.IsIdle || rows.HasMore || rows.IsReading));
 
-    public static Props Props(string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil) =>
-        Akka.Actor.Props.Create<DomainActor>(domain, dependencies, backoffUntil);
+    public static Props Props(
+        string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil, OutboundProtocol.Arrived? cause) =>
+        Akka.Actor.Props.Create(() => new DomainActor(domain, dependencies, backoffUntil, cause));
 
-    protected override void PreStart()
+    protected override void PreStart() => ReadGroup.Run(() =>
     {
         _dependencies.Dispatcher.HasRecordedFailureAsync(_domain).PipeTo(
             Self, useConfigureAwait: true, success: isNoted => new OutboundProtocol.FailureRead(isNoted),
             failure: static _ => new OutboundProtocol.FailureRead(IsRecorded: true));
         Refresh();
-    }
+
+        // The rules decide whether a tenant has a route of its own, so its rows cannot be placed without them.
+        if (_cause is not null && _dependencies.Rates.TryUpdate(_domain, _limits)
+            && Rows(_cause.Queue) is { } rows && !IsInBackoff(rows))
+        {
+            _firstRead = (rows.Queue, _dependencies.Time.GetUtcNow());
+            _dependencies.Dispatcher.Prefetch(rows.Queue, _cause.Rows.FirstOrDefault()?.Envelope.Sender ?? "");
+            Read(rows);
+        }
+
+        _cause = null;
+    });
 
     /// <summary>Cancels transfers that have not sent the whole message; the others wait for the reply.</summary>
     protected override void PostStop()
@@ -154,7 +172,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     private void OnQueuesRead(OutboundProtocol.QueuesRead read)
     {
-        _isReadingQueues = false;
+        (var firstRead, _firstRead, _isReadingQueues) = (_firstRead, null, false);
         if (read.Queues is not { } queues)
         {
             _isPaused = true;
@@ -170,7 +188,10 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
             if (due <= now)
             {
                 isAnyDue = true;
-                Rows(queue)?.Arrived([]);
+                if (firstRead is not { } done || done.Queue != queue || due > done.Until)
+                {
+                    Rows(queue)?.Arrived([]);
+                }
             }
             else if (next is null || due < next)
             {

@@ -127,7 +127,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 return;
         }
 
-        StartDue();
+        StartDue(message as OutboundProtocol.Arrived);
         WakeInTime();
     }
 
@@ -274,10 +274,10 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         (planned.IsProbe ? _rested : _due).Enqueue(domain, at.UtcTicks);
     }
 
-    private void StartDue()
+    private void StartDue(OutboundProtocol.Arrived? cause)
     {
         var now = _dependencies.Time.GetUtcNow().UtcTicks;
-        while (TryStartFirst(_due, now))
+        while (TryStartFirst(_due, now, cause))
         {
         }
 
@@ -291,7 +291,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     }
 
     /// <summary>Starts the first due domain. Returns false if none is due or too many are active.</summary>
-    private bool TryStartFirst(PriorityQueue<string, long> domains, long now)
+    private bool TryStartFirst(PriorityQueue<string, long> domains, long now, OutboundProtocol.Arrived? cause = null)
     {
         while (_active.Count < _dependencies.Options.DomainsMax && domains.TryPeek(out var domain, out var at)
             && at <= now)
@@ -302,7 +302,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
                 _planned.Remove(domain);
                 if (IsHome(domain))
                 {
-                    Start(domain, planned.BackoffUntil);
+                    Start(domain, planned.BackoffUntil, cause?.Queue.Domain == domain ? cause : null);
                     return true;
                 }
             }
@@ -334,9 +334,9 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Start(string domain, DateTimeOffset backoffUntil)
+    private void Start(string domain, DateTimeOffset backoffUntil, OutboundProtocol.Arrived? cause)
     {
-        var actor = Context.ActorOf(DomainActor.Props(domain, _dependencies, backoffUntil));
+        var actor = Context.ActorOf(DomainActor.Props(domain, _dependencies, backoffUntil, cause));
         Context.Watch(actor);
         _active.Add(domain, new Active(actor, 0));
         _domains.Add(actor, domain);

@@ -228,6 +228,8 @@ internal sealed class OutboundDispatcher(
 
     public bool HasOwnRoute(QueueKey queue) => transport.HasOwnRoute(queue);
 
+    public void Prefetch(QueueKey queue, string sender) => transport.Prefetch(queue, sender);
+
     public async Task<bool> HasRecordedFailureAsync(string domain) =>
         await store.FindTroubleAsync(domain, CancellationToken.None) is not null;
 

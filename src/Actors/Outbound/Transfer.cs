@@ -182,4 +182,10 @@ public interface IRemoteTransport
     /// Returns whether the queue uses its tenant's own route, whose failures must not affect other tenants.
     /// </summary>
     bool HasOwnRoute(QueueKey queue) => false;
+
+    /// <summary>Starts to read what a transfer will need from the store. The transfer reports any failure.</summary>
+    /// <param name="sender">The envelope sender. It is empty if it is not known.</param>
+    internal void Prefetch(QueueKey queue, string sender)
+    {
+    }
 }

@@ -35,6 +35,8 @@ internal sealed class PolicyTransport(
     public bool HasOwnRoute(QueueKey queue) =>
         smtp.HasOwnRoute(queue) || policy.Current.TenantsWithPool.Contains(queue.Tenant);
 
+    void IRemoteTransport.Prefetch(QueueKey queue, string sender) => smtp.Prefetch(queue, sender);
+
     /// <summary>Ends the backoff of all pools at a domain, because an operator has requested a retry.</summary>
     public void Retry(string domain) => _backoff.Clear(domain);
 

@@ -39,6 +39,10 @@ internal sealed class ScriptCache : IDisposable
             new(() => store.IsUsedAsync(areUsers), ids => store.FilterOwnersAsync(areUsers, ids), OwnerLifetime, time);
     }
 
+    public OwnerCache Users => _users;
+
+    public OwnerCache TenantsAndHost => _tenantsAndHost;
+
     /// <summary>Returns false only if no script can apply to the mailbox.</summary>
     public bool MayFilter(MailboxId mailbox) => _tenantsAndHost.MayBeUsed || _users.MayContain(mailbox.Value);
 

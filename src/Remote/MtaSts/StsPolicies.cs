@@ -46,6 +46,9 @@ public sealed class StsPolicies(
         return await fetch.WaitAsync(cancellationToken);
     }
 
+    internal Task PrefetchAsync(string domain) =>
+        _kept.TryGet(domain, out _) ? Task.CompletedTask : LoadAsync(domain, CancellationToken.None).AsTask();
+
     /// <summary>
     /// Loads a policy from the store. A miss is cached too, so that not every message queries the store.
     /// </summary>

@@ -24,6 +24,10 @@ internal sealed class RelayRoutes(
             ? await FindAsync(RelayTarget.FromStored(relay), cancellationToken)
             : await others.FindAsync(queue, cancellationToken);
 
+    Task IRouteFinder.PrefetchAsync(QueueKey queue) => Task.WhenAll(
+        directory.FindHostedAsync(queue.Domain, CancellationToken.None).AsTask(),
+        ((IRouteFinder)others).PrefetchAsync(queue));
+
     public bool HasOwnRoute(QueueKey queue) => others.HasOwnRoute(queue);
 
     /// <summary>Returns why the host must not be used, or null. A name that does not resolve is no obstacle.</summary>

@@ -29,6 +29,9 @@ public sealed class RouteFinder(
                 ? OfLiteral(queue.Domain)
                 : await FindExchangersAsync(queue.Domain, cancellationToken);
 
+    Task IRouteFinder.PrefetchAsync(QueueKey queue) => policies is null || Table.Find(queue) is { Hosts.IsEmpty: false }
+        ? Task.CompletedTask : policies.PrefetchAsync(queue.Domain);
+
     public bool HasOwnRoute(QueueKey queue) => Table.Find(queue) is { Tenant: not null };
 
     private async ValueTask<RouteAnswer> FindRelaysAsync(Route route, CancellationToken cancellationToken)

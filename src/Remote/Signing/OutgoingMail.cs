@@ -33,6 +33,7 @@ public sealed class OutgoingMail : IOutgoingMail
     private static readonly TimeSpan SignedLifetime = TimeSpan.FromMinutes(2);
 
     private readonly IBodyStore _bodies;
+    private readonly SigningDomains _domains;
     private readonly MessageSigner _signer;
     private readonly BriefCache<Form, Prepared> _signed;
 
@@ -40,8 +41,8 @@ public sealed class OutgoingMail : IOutgoingMail
         IBodyStore bodies, ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILoggerFactory logs)
     {
         _bodies = bodies;
-        _signer = new MessageSigner(
-            new SigningDomains(keys, directory, time, logs.CreateLogger<OutgoingMail>()), time);
+        _domains = new SigningDomains(keys, directory, time, logs.CreateLogger<OutgoingMail>());
+        _signer = new MessageSigner(_domains, time);
         _signed = new BriefCache<Form, Prepared>(SignedMax, SignedLifetime, time);
     }
 
@@ -51,6 +52,8 @@ public sealed class OutgoingMail : IOutgoingMail
         get => _signer.Sealer;
         init => _signer.Sealer = value;
     }
+
+    Task IOutgoingMail.PrefetchAsync(string sender) => _domains.PrefetchAsync(sender);
 
     public async ValueTask<OutgoingText> PrepareAsync(
         Transfer transfer, PeerAbilities abilities, CancellationToken cancellationToken)

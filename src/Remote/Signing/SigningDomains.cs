@@ -50,6 +50,8 @@ internal sealed class SigningDomains(
                 is { Keys.IsEmpty: false } envelope ? envelope : null;
     }
 
+    public Task PrefetchAsync(string sender) => LookUpAsync(DomainOf(sender), default, CancellationToken.None).AsTask();
+
     /// <summary>Returns the domain that seals a forwarded message, or null if none has a suitable key.</summary>
     /// <exception cref="StoreUnavailableException">The domain or its keys cannot be read now.</exception>
     public async ValueTask<SigningDomain?> FindSealerAsync(SealRequest request, CancellationToken cancellationToken)
@@ -105,13 +107,17 @@ internal sealed class SigningDomains(
 
     private async Task<SigningDomain?> ReadAsync(string name)
     {
-        if (await directory.FindDomainAsync(name, CancellationToken.None).ConfigureAwait(false) is not { } domain)
+        // Neither read waits for the other, so they can share a round trip.
+        var finding = directory.FindDomainAsync(name, CancellationToken.None).AsTask();
+        var listing = keys.ListAsync(name, CancellationToken.None).AsTask();
+        await Task.WhenAll(finding, listing).ConfigureAwait(false);
+        if (await finding.ConfigureAwait(false) is not { } domain)
         {
             return null;
         }
 
         var active = ImmutableArray.CreateBuilder<SigningDomain.Key>();
-        foreach (var key in await keys.ListAsync(name, CancellationToken.None).ConfigureAwait(false))
+        foreach (var key in await listing.ConfigureAwait(false))
         {
             // Use one key per algorithm. During a key rotation, two may be active.
             if (key.IsActive && active.All(other => other.Algorithm != key.Algorithm))

@@ -61,6 +61,12 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
                 : end;
     }
 
+    void IRemoteTransport.Prefetch(QueueKey queue, string sender) => _ = PrefetchAsync(queue, sender);
+
+    private async Task PrefetchAsync(QueueKey queue, string sender) =>
+        await Task.WhenAll(_routes.PrefetchAsync(queue), _mail.PrefetchAsync(sender))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
     public bool HasOwnRoute(QueueKey queue) => _routes.HasOwnRoute(queue);
 
     /// <summary>Stops accepting deliveries, waits for those in progress, and closes all connections.</summary>

@@ -29,13 +29,14 @@ internal static class CommitSql
         + "OR s.incarnation IS DISTINCT FROM $2) judged";
 
     public static readonly string Stage = string.Create(CultureInfo.InvariantCulture,
-        $"WITH u AS (SELECT unnest($1::bigint[]) AS body, unnest($2::int[]) AS sequence, unnest($3::int[]) AS octets), "
-        + $"first AS (INSERT INTO staged (body, chunks, octets, since) SELECT body, 1, octets, $4 FROM u "
+        $"WITH u AS (SELECT body, min(sequence) AS sequence, count(*) AS chunks, sum(octets) AS octets "
+        + $"FROM unnest($1::bigint[], $2::int[], $3::int[]) AS c (body, sequence, octets) GROUP BY body), "
+        + $"first AS (INSERT INTO staged (body, chunks, octets, since) SELECT body, chunks, octets, $4 FROM u "
         + $"WHERE sequence = 1 RETURNING 1), "
-        + $"more AS (UPDATE staged s SET chunks = s.chunks + 1, octets = s.octets + u.octets, since = $4 FROM u "
+        + $"more AS (UPDATE staged s SET chunks = s.chunks + u.chunks, octets = s.octets + u.octets, since = $4 FROM u "
         + $"WHERE s.body = u.body AND u.sequence > 1 AND s.chunks = u.sequence - 1 "
         + $"AND s.octets = (u.sequence - 1) * {BodyLayout.ChunkOctets}::bigint RETURNING 1) "
-        + $"SELECT CASE WHEN (SELECT count(*) FROM first) + (SELECT count(*) FROM more) <> cardinality($1) "
+        + $"SELECT CASE WHEN (SELECT count(*) FROM first) + (SELECT count(*) FROM more) <> (SELECT count(*) FROM u) "
         + $"THEN refuse('MC003', 'a staged chunk does not follow the one before it') END");
 
     public const string InsertChunks =

@@ -32,7 +32,7 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
     }
 
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
-        pool.ReadAsync(
+        Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.ReadAsync(
             static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
 
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)

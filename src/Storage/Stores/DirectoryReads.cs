@@ -7,11 +7,20 @@ using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
+internal readonly record struct AliasTargetRow(
+    (long Domain, string LocalPart, string DomainName, long? Group) Alias, string? Target);
+
 /// <summary>Queries of tenants, domains, accounts and aliases. Names may be given in any case.</summary>
 internal static class DirectoryReads
 {
     public const string RelayOfDomain =
         "(SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = 'relay')";
+
+    public const string FindDomains = Domains + "WHERE folded = ANY ($1)";
+
+    public const string FindAccount = Accounts + "AND a.folded = $2";
+
+    public const string FindAlias = AliasesStart + "l.folded = $2" + AliasesEnd;
 
     private const string Domains =
         "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant), "
@@ -74,7 +83,7 @@ internal static class DirectoryReads
 
     public static ValueTask<AccountRecord?> FindAccountAsync(
         this ISqlSession session, string localPart, string domain) =>
-        session.FindAsync(Accounts + "AND a.folded = $2", Account, Folded.Domain(domain), Folded.LocalPart(localPart));
+        session.FindAsync(FindAccount, Account, Folded.Domain(domain), Folded.LocalPart(localPart));
 
     public static ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
         this ISqlSession session, string domain, string after, int limit) =>
@@ -84,8 +93,7 @@ internal static class DirectoryReads
 
     public static async ValueTask<AliasRecord?> FindAliasAsync(
         this ISqlSession session, string localPart, string domain) =>
-        await AliasesAsync(
-            session, AliasesStart + "l.folded = $2" + AliasesEnd, Folded.Domain(domain), Folded.LocalPart(localPart))
+        await AliasesAsync(session, FindAlias, Folded.Domain(domain), Folded.LocalPart(localPart))
             .ConfigureAwait(false) is [var found] ? found : null;
 
     public static ValueTask<ImmutableArray<AliasRecord>> ListAliasesAsync(
@@ -113,7 +121,7 @@ internal static class DirectoryReads
     public static async ValueTask<long> UsersLeftAsync(this ISqlSession session, TenantId tenant) =>
         await session.NumberAsync(TenantSql.UsersLeft, tenant.Value).ConfigureAwait(false) ?? long.MaxValue;
 
-    private static DomainRecord Domain(ISqlRow row) =>
+    public static DomainRecord Domain(ISqlRow row) =>
         new(new DomainId(row.Number(0)), new TenantId(row.Number(1)), row.Text(2))
         {
             IsTenantSuspended = !row.IsNull(3) && row.Number(3) != 0,
@@ -121,7 +129,7 @@ internal static class DirectoryReads
             TrustedServers = row.IsNull(5) ? null : row.Text(5),
         };
 
-    private static AccountRecord Account(ISqlRow row)
+    public static AccountRecord Account(ISqlRow row)
     {
         var directoryKey = row.IsNull(15) ? null : row.Text(15);
         var (isContained, isShared) = (row.Number(19) != 0, row.Number(22) != 0);
@@ -161,14 +169,17 @@ internal static class DirectoryReads
     }
 
     private static async ValueTask<ImmutableArray<AliasRecord>> AliasesAsync(
-        ISqlSession session, string sql, params object[] values)
+        ISqlSession session, string sql, params object[] values) =>
+        await AliasesOfAsync(session, await session.ListAsync(sql, AliasTarget, values).ConfigureAwait(false))
+            .ConfigureAwait(false);
+
+    public static AliasTargetRow AliasTarget(ISqlRow row) =>
+        new((row.Number(0), row.Text(1), row.Text(2), row.NumberOrNull(4)), row.TextOrNull(3));
+
+    /// <summary>Collects the rows of each alias, and reads the members of those that are groups.</summary>
+    public static async ValueTask<ImmutableArray<AliasRecord>> AliasesOfAsync(
+        ISqlSession session, ImmutableArray<AliasTargetRow> rows)
     {
-        var rows = await session.ListAsync(
-            sql,
-            static row => (
-                Alias: (Domain: row.Number(0), LocalPart: row.Text(1), Name: row.Text(2), Group: row.NumberOrNull(4)),
-                Target: row.IsNull(3) ? null : row.Text(3)),
-            values).ConfigureAwait(false);
         var aliases = ImmutableArray.CreateBuilder<AliasRecord>();
         foreach (var targets in rows.GroupBy(static row => row.Alias, static row => row.Target))
         {

@@ -8,6 +8,12 @@ namespace MailCluster.Storage.Stores;
 /// <param name="usage">Caches the sizes of mailboxes. Null if other nodes also write to the database.</param>
 internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : IQuotaStore
 {
+    public const string FindMailbox = FindAccount + "WHERE a.id = $1";
+
+    public const string UsedOctets =
+        "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1) + collection_octets "
+        + "FROM mailbox WHERE id = $1";
+
     private const string TenantColumns = "t.storage_octets, t.warning_percent, t.retention_days";
     private const string DomainColumns = "d.storage_octets, d.warning_percent, d.retention_days";
     private const string AccountColumns = "a.storage_octets, a.warning_percent, a.retention_days";
@@ -100,8 +106,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         LimitTarget.Account account => session.FindAsync(
             FindAccount + "WHERE d.folded = $1 AND a.folded = $2", AccountLevels, Folded.Domain(account.DomainName),
             Folded.LocalPart(account.LocalPart)),
-        LimitTarget.Mailbox mailbox =>
-            session.FindAsync(FindAccount + "WHERE a.id = $1", AccountLevels, mailbox.Id.Value),
+        LimitTarget.Mailbox mailbox => session.FindAsync(FindMailbox, AccountLevels, mailbox.Id.Value),
         _ => throw new UnreachableException(),
     };
 
@@ -111,7 +116,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     private static LimitLevels DomainLevels(ISqlRow row) =>
         new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null);
 
-    private static LimitLevels AccountLevels(ISqlRow row) => new(
+    public static LimitLevels AccountLevels(ISqlRow row) => new(
         row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
         row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)));
 
@@ -120,11 +125,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
 
     private async ValueTask<long> ReadUsedOctetsAsync(long mailbox, long version, CancellationToken cancellationToken)
     {
-        var octets = await engine.ReadAsync(
-            session => session.NumberAsync(
-                "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1) + collection_octets "
-                + "FROM mailbox WHERE id = $1", mailbox),
-            cancellationToken).ConfigureAwait(false) ?? 0;
+        var octets = await engine.ReadAsync(session => session.NumberAsync(UsedOctets, mailbox), cancellationToken)
+            .ConfigureAwait(false) ?? 0;
         usage?.Put(mailbox, octets, version);
         return octets;
     }

@@ -32,3 +32,16 @@ internal sealed class SqlLookup<T>(string sql, Func<ISqlRow, T> read, params obj
     public override async ValueTask RunAsync(ISqlSession session) =>
         _rows = await session.ListAsync(Sql, read, Values).ConfigureAwait(false);
 }
+
+internal static class SqlLookups
+{
+    /// <inheritdoc cref="ISqlSession.LookUpAsync"/>
+    public static async Task LookUpAsync(this ISqlReader engine, SqlLookup[] lookups, CancellationToken stop) =>
+        _ = await engine.ReadAsync(
+            async session =>
+            {
+                await session.LookUpAsync(lookups).ConfigureAwait(false);
+                return true;
+            },
+            stop).ConfigureAwait(false);
+}

@@ -32,7 +32,8 @@ public sealed class SortKeyCacheTests
 
         async Task AssertSortedAsync(FolderMessage[] messages)
         {
-            var answer = await new SearchAnswers(search, new IndexingTenants(), new(1), new(time, default))
+            using var turn = new SearchTurn(search.Slots, default, time);
+            var answer = await new SearchAnswers(search, new IndexingTenants(), new(1), new(time, turn, default))
                 .AnswerAsync(new ImapEffect.Sort(
                     new([]), StoredMessages.View(messages), [new(SortField.Subject, true), new(SortField.Size, true)]));
             Assert.Equal(

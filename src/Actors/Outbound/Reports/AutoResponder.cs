@@ -31,6 +31,8 @@ public sealed class AutoResponder
         _actor = system.ActorOf(Props.Create<AutoReplyActor>(dependencies), "auto-replies");
     }
 
+    internal OwnerCache Owners => _owners;
+
     /// <summary>
     /// Clears the cache after a user has changed a reply on this node. Other nodes see the change within a minute.
     /// </summary>

@@ -25,6 +25,8 @@ internal sealed class ListOwners : IDisposable
         engine.LimitsChanged += _cache.Clear;
     }
 
+    public OwnerCache Cache => _cache;
+
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public ValueTask<bool> IsUsedAsync() => _cache.IsUsedAsync();
 

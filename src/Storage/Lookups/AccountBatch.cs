@@ -1,0 +1,70 @@
+using System.Collections.Concurrent;
+
+namespace MailCluster.Storage.Lookups;
+
+/// <summary>The statements of one round trip to PostgreSQL about a set of names, whose ids are not known yet.</summary>
+internal sealed class AccountBatch(string[] domains, string[] localParts)
+{
+    // OFFSET 0 keeps the planner from reordering the joins, so that each name costs a few index seeks.
+    private const string Names = "FROM unnest($1, $2) AS named (domain, local_part) ";
+
+    private const string Accounts =
+        Names + "CROSS JOIN LATERAL (SELECT id, tenant FROM account WHERE folded = named.local_part "
+        + "AND domain = (SELECT id FROM domain WHERE folded = named.domain) OFFSET 0) wanted ";
+
+    /// <summary>The keys are constants of the program.</summary>
+    private static readonly ConcurrentDictionary<string, string> s_statements = [];
+
+    private readonly List<SqlLookup> _lookups = [];
+
+    public SqlLookup[] Lookups => [.. _lookups];
+
+    /// <summary>Replaces the parameters $1, $2 and so on with expressions.</summary>
+    public static string Bind(string sql, params string[] expressions) => expressions.Index().Aggregate(
+        sql, static (text, each) => text.Replace($"${each.Index + 1}", each.Item, StringComparison.Ordinal));
+
+    public SqlLookup<T> Add<T>(string sql, Func<ISqlRow, T> read, params object?[] values)
+    {
+        var lookup = new SqlLookup<T>(sql, read, values);
+        _lookups.Add(lookup);
+        return lookup;
+    }
+
+    /// <summary>Runs a query for each name. $1 is the folded domain, and $2 the folded local part.</summary>
+    public SqlLookup<T> ForEachName<T>(string sql, Func<ISqlRow, T> read) => Add(
+        s_statements.GetOrAdd(sql, static sql =>
+            $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(sql, "named.domain", "named.local_part")} OFFSET 0) q"),
+        read, domains, localParts);
+
+    /// <summary>Runs a query for each account. $1 is its id, $2 its tenant, and further values begin at $3.</summary>
+    /// <returns>
+    /// A function that gives the rows after the batch has run. It lists accounts without rows too. An account that is
+    /// being renamed may be missing from some results, which then say nothing about it.
+    /// </returns>
+    public Func<Dictionary<(long Id, long Tenant), T[]>> ForEachAccount<T>(
+        string sql, Func<ISqlRow, T> read, params object[] more)
+    {
+        var lookup = Add(
+            s_statements.GetOrAdd(sql, static sql =>
+                $"SELECT wanted.id, wanted.tenant, q.* {Accounts}LEFT JOIN LATERAL "
+                + $"(SELECT 1, one.* FROM ({Bind(sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true"),
+            row => (Key: (row.Number(0), row.Number(1)), Rows: row.IsNull(2) ? [] : new[] { read(new Rest(row)) }),
+            [domains, localParts, .. more]);
+        return () => lookup.Rows.GroupBy(static row => row.Key).ToDictionary(
+            static rows => rows.Key, static rows => rows.SelectMany(static row => row.Rows).ToArray());
+    }
+
+    /// <summary>The columns of the inner query.</summary>
+    private sealed class Rest(ISqlRow row) : ISqlRow
+    {
+        private const int First = 3;
+
+        public bool IsNull(int column) => row.IsNull(First + column);
+
+        public long Number(int column) => row.Number(First + column);
+
+        public string Text(int column) => row.Text(First + column);
+
+        public byte[] Octets(int column) => row.Octets(First + column);
+    }
+}

@@ -1,0 +1,29 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
+
+namespace MailCluster.Storage.Lookups;
+
+/// <summary>Reads the limits of the mailboxes and, for a recipient, the usage.</summary>
+internal sealed class QuotaPart(MailboxQuotas quotas) : IAccountPart
+{
+    public Action Join(AccountBatch batch, NameUse use)
+    {
+        var version = quotas.Version;
+        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, QuotaStore.AccountLevels);
+        var usage = use != NameUse.Delivery ? null
+            : batch.ForEachAccount(QuotaStore.UsedOctets, static row => row.NumberOrNull(0));
+        return () =>
+        {
+            var all = limits();
+            foreach (var (account, levels) in all)
+            {
+                // The members of a list are not all checked, and an unused value must not reach a later check.
+                if (quotas.Fill(new(account.Id), levels.FirstOrDefault(), version) is { Limits.Storage.Value: not null }
+                    && all.Count == 1 && usage?.Invoke().GetValueOrDefault(account) is [{ } octets])
+                {
+                    quotas.OfferUsage(new(account.Id), octets);
+                }
+            }
+        };
+    }
+}

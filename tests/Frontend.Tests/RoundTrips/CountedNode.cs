@@ -1,0 +1,186 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Jobs;
+using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Testing;
+using MailCluster.Testing.Dns;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.RoundTrips;
+
+/// <summary>
+/// A cluster of one node whose round trips to PostgreSQL are counted, and a remote server for far.test. Its jobs are
+/// stopped. All round trips count, even overlapping ones, so the results do not depend on timing.
+/// </summary>
+public sealed partial class CountedNode : IAsyncLifetime
+{
+    private const string Password = "secret";
+    private static readonly ScramKeys s_keys = ScramSha256.Derive(Password, new byte[16], 4096);
+
+    private readonly LoopbackDns _dns = new();
+    private PostgresProxy? _proxy;
+    private int _domains;
+
+    public RunningNode Running { get; private set; } = null!;
+
+    public RunningNode Remote { get; private set; } = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
+        Remote = new() { Resolver = _dns.EndPoint, Settings = { ["Node:Name"] = "mx.far.test" } };
+        await Remote.InitializeAsync();
+        await AddUsersAsync(Remote, "far.test", 1);
+        _dns.AddExchanger("far.test", 10, "mx.far.test");
+        _dns.Add("mx.far.test", "127.0.0.1");
+        _proxy = new(PostgresServer.Shared.Port);
+        var database = await MigratedStore.NewDatabaseAsync(PostgresServer.Shared);
+        Running = new()
+        {
+            Resolver = _dns.EndPoint,
+            Settings =
+            {
+                ["Node:Name"] = "counted",
+                ["Store:Kind"] = "PostgreSql",
+                ["Store:ConnectionString"] = _proxy.Through(database),
+                ["Cluster:Endpoint"] = FreePort.OnLoopback().ToString(),
+                ["Cluster:LeaseDuration"] = "00:00:30",
+                ["Accounts:ScramIterations"] = "4096",
+                ["Imap:Bindings:0:Name"] = "imap",
+                ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
+                ["Imap:LoginType"] = "PlainTextLogin",
+                ["Pop3:LoginType"] = "PlainTextLogin",
+                ["Smtp:Bindings:0:TarpitInterval"] = "00:00:00",
+                ["Smtp:Bindings:1:Name"] = "submission",
+                ["Smtp:Bindings:1:Role"] = "Submission",
+                ["Smtp:Bindings:1:Endpoint"] = "127.0.0.1:0",
+                ["Smtp:Bindings:1:RequireTlsForPlaintextAuth"] = "false",
+                ["Outbound:Enabled"] = "true",
+                ["Outbound:AllowedNetworks:0"] = "127.0.0.1/32",
+                ["Outbound:Port"] = $"{Remote.Node.Listeners.First(one => one.Binding == "gateway").Endpoint.Port}",
+            },
+        };
+        await Running.InitializeAsync();
+        var owners = Service<IShardHomes>();
+        await UntilAsync(() => new(
+            Enumerable.Range(0, MailboxId.Shards).All(shard => owners.Find(new(0, shard)).Kind == HomeKind.Here)));
+        await Service<JobRunner>().DisposeAsync();
+        await SendAsync("Subject: the first message starts some services\r\n", $"u0@{await AddDomainAsync()}");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (Running?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (Remote?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await _dns.DisposeAsync();
+        _proxy?.Dispose();
+    }
+
+    public static async Task UntilAsync(Func<ValueTask<bool>> condition)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!await condition())
+        {
+            await timer.WaitForNextTickAsync(deadline.Token);
+        }
+    }
+
+    public T Service<T>()
+        where T : notnull => Running.Node.Services.GetRequiredService<T>();
+
+    /// <summary>Adds a tenant and its domain with the users u0, u1 and so on, none of which is in any cache.</summary>
+    public Task<string> AddDomainAsync(int users = 1) => AddUsersAsync(Running, $"d{++_domains}.test", users);
+
+    public async Task AdminAsync(string line)
+    {
+        var run = await CommandRun.ToAsync(Running, line.Split(' '));
+        Assert.True(run.Code == 0, run.Error);
+    }
+
+    public async Task AssertAtMostAsync(int budget, Func<Task> work)
+    {
+        RoundTrip[] trips = [.. (await _proxy!.RecordAsync(work)).Where(trip => !IsBackground(trip.Opening))];
+        Assert.True(trips.Length > 0 && trips.Length <= budget, $"{trips.Length} round trips:\n"
+            + string.Join('\n', trips.Take(30).Select(trip => string.Concat(SubjectOf(trip).Take(200)))));
+    }
+
+    public async Task SendAsync(string message, params string[] recipients)
+    {
+        using var client = await GreetAsync("gateway");
+        await SendAsync(client, "sender@elsewhere.test", message, recipients);
+    }
+
+    public async Task SubmitAsync(string user, string recipient)
+    {
+        using var client = await GreetAsync("submission");
+        var login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{Password}"));
+        await client.AskAsync($"AUTH PLAIN {login}", "235");
+        await SendAsync(client, user, $"From: {user}\r\n\r\nHello\r\n", [recipient]);
+    }
+
+    internal async Task<LineClient> ImapAsync(string user)
+    {
+        var client = new LineClient(Running, "imap");
+        await client.ImapAsync($"LOGIN {user} {Password}");
+        return client;
+    }
+
+    internal async Task<LineClient> Pop3Async(string user)
+    {
+        var client = new LineClient(Running, "pop3");
+        await client.ReadAsync("+OK");
+        await client.AskAsync($"USER {user}", "+OK");
+        await client.AskAsync($"PASS {Password}", "+OK");
+        return client;
+    }
+
+    internal async Task<LineClient> GreetAsync(string binding)
+    {
+        var client = new LineClient(Running, binding);
+        await client.ReadAsync("220 ");
+        await client.AskAsync("EHLO client.test", "250 ");
+        return client;
+    }
+
+    private static async Task<string> AddUsersAsync(RunningNode node, string domain, int users)
+    {
+        var directory = node.Node.Store.Directory;
+        await directory.AddDomainAsync(domain, domain, CancellationToken.None);
+        await directory.AddAccountsAsync(
+            domain, [.. Enumerable.Range(0, users).Select(number => ($"u{number}", (ScramKeys?)s_keys))],
+            CancellationToken.None);
+        return domain;
+    }
+
+    private static async Task SendAsync(LineClient client, string sender, string message, string[] recipients)
+    {
+        await client.AskAsync($"MAIL FROM:<{sender}>", "250");
+        foreach (var recipient in recipients)
+        {
+            await client.AskAsync($"RCPT TO:<{recipient}>", "250");
+        }
+
+        await client.AskAsync("DATA", "354");
+        await client.AskAsync(message + ".", "250");
+    }
+
+    /// <summary>A commit checks the lease too, so only its first statement tells it from the lease's own.</summary>
+    private static bool IsBackground(RoundTrip trip) => Background().IsMatch(SubjectOf(trip));
+
+    private static string SubjectOf(RoundTrip trip) =>
+        trip.Statements.FirstOrDefault(statement => !Preamble().IsMatch(statement), "");
+
+    [GeneratedRegex(@"^(BEGIN|SET |SELECT set_config)")]
+    private static partial Regex Preamble();
+
+    /// <summary>Matches what runs on timers: membership, scans of the queues, and delayed bookkeeping.</summary>
+    [GeneratedRegex(
+        @"^$|^LISTEN|pg_is_in_recovery|pg_stat_activity|^WITH RECURSIVE queue|next_attempt \+ 0"
+        + @"|(FROM|INTO|UPDATE) (node|shard|history|counter|activity|recent_login|last_login)\b|INTO message_cache")]
+    private static partial Regex Background();
+}
