@@ -16,12 +16,23 @@ namespace MailCluster.Frontend;
 internal static class AccountServices
 {
     public static AccountDirectory Directory(IServiceProvider node) => new(
-        node.GetRequiredService<IDirectoryStore>(),
-        node.GetService<ClusterNode>() is null ? null : new AccountLookup(
-            node.GetRequiredService<ISqlEngine>(), node.GetRequiredService<MailboxQuotas>(),
-            new(() => Parts(node), LazyThreadSafetyMode.PublicationOnly)),
+        node.GetRequiredService<IDirectoryStore>(), Lookup(node),
         node.GetRequiredService<AccountOptions>(), node.GetRequiredService<TimeProvider>(),
         node.GetRequiredService<AccountMetrics>());
+
+    public static MailboxRegion WithPreloading(this MailboxRegion region, IServiceProvider node)
+    {
+        if (Lookup(node) is { } lookup)
+        {
+            region.Dependencies.Preloaded.ReadAsync = lookup.ReadAsync;
+        }
+
+        return region;
+    }
+
+    private static AccountLookup? Lookup(IServiceProvider node) => node.GetService<ClusterNode>() is null ? null : new(
+        node.GetRequiredService<ISqlEngine>(), node.GetRequiredService<MailboxQuotas>(),
+        new(() => Parts(node), LazyThreadSafetyMode.PublicationOnly));
 
     private static IAccountPart[] Parts(IServiceProvider node) =>
     [

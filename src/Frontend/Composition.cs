@@ -248,7 +248,7 @@ internal static class Composition
             new QuotaNotices(
                 provider.GetRequiredService<MailboxQuotas>(), provider.GetRequiredService<IMailStore>().Bodies,
                 provider.GetRequiredService<QuotaMetrics>()),
-            provider.GetService<IShardHomes>()).WithCollections(provider));
+            provider.GetService<IShardHomes>()).WithCollections(provider).WithPreloading(provider));
         services.AddCollections();
         services.AddSingleton(new SourceLimitOptions
         {

@@ -8,6 +8,9 @@ internal enum NameUse
     Directory,
     Login,
     Delivery,
+
+    /// <summary>The delivery of mail that has been accepted already.</summary>
+    Spool,
 }
 
 /// <summary>Reads names as a set, for a store where each query costs a round trip.</summary>

@@ -30,6 +30,9 @@ internal readonly record struct DirectMessage(
 /// </summary>
 internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, ClusterUpgrade upgrade)
 {
+    /// <summary>The latest read for a single row. The other members of a list need the same bytes.</summary>
+    private volatile Tuple<BodyId, Task<ReadOnlyMemory<byte>[]>>? _latest;
+
     /// <summary>Returns the mailbox's address, or null if it is gone or its copies get no fields yet.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<string?> FindAddressAsync(MailboxId mailbox) =>
@@ -78,7 +81,12 @@ internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, Clust
 
     /// <summary>Reads the bytes of a stored message that <see cref="Copy"/> needs.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<ReadOnlyMemory<byte>[]> ReadBeginningsAsync(ImmutableArray<SpoolRow> rows)
+    public Task<ReadOnlyMemory<byte>[]> ReadBeginningsAsync(ImmutableArray<SpoolRow> rows) =>
+        rows is not [var row] ? ReadAsync(rows)
+        : _latest is (var body, { IsFaulted: false } read) && body == row.Body ? read
+        : (_latest = new(row.Body, ReadAsync(rows))).Item2;
+
+    private async Task<ReadOnlyMemory<byte>[]> ReadAsync(ImmutableArray<SpoolRow> rows)
     {
         BodyBeginning[] wanted =
         [

@@ -197,21 +197,30 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
 
     private void VisitReady()
     {
+        List<(MailboxId Mailbox, bool Works)> begun = [];
         while (_visited.Count < _options.VisitsMax && _ready.TryDequeue(out var next))
         {
             _queued.Remove(next.Mailbox);
-            if (!IsHome(next.Mailbox))
+            if (IsHome(next.Mailbox))
             {
-                continue;
+                _visited.Add(next.Mailbox, false);
+                begun.Add(next);
             }
-
-            _visited.Add(next.Mailbox, false);
-            _spoolSender.VisitAsync(next.Mailbox, next.Works).PipeTo(Self, useConfigureAwait: true, failure: failure =>
-            {
-                // The mailbox's rows are still stored and due, so the sweep will find them again.
-                _spoolSender.ReadFailed(failure);
-                return new SpoolProtocol.Visited(next.Mailbox, VisitEnd.Failed, _options.SweepInterval);
-            });
         }
+
+        // The members of a list arrive together, and share their first round trip.
+        ReadGroup.Run(() =>
+        {
+            var preloading = _spoolSender.PreloadAsync(begun.Select(static visit => visit.Mailbox));
+            begun.ForEach(visit => Visit(visit.Mailbox, visit.Works, preloading));
+        });
     }
+
+    private void Visit(MailboxId mailbox, bool works, Task preloading) =>
+        _spoolSender.VisitAsync(mailbox, works, preloading).PipeTo(Self, useConfigureAwait: true, failure: failure =>
+        {
+            // The mailbox's rows are still stored and due, so the sweep will find them again.
+            _spoolSender.ReadFailed(failure);
+            return new SpoolProtocol.Visited(mailbox, VisitEnd.Failed, _options.SweepInterval);
+        });
 }

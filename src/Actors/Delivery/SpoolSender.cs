@@ -49,11 +49,13 @@ internal sealed class SpoolSender(
 
     public HeldMailboxes? Held { get; init; }
 
+    public Task PreloadAsync(IEnumerable<MailboxId> mailboxes) => region.Dependencies.Preloaded.ReadAsync(mailboxes);
+
     /// <param name="works">
     /// True if the mailbox has just accepted messages. Rows that are still in backoff are then delivered too.
     /// </param>
     /// <exception cref="StoreUnavailableException">The rows cannot be read.</exception>
-    public async Task<SpoolProtocol.Visited> VisitAsync(MailboxId mailbox, bool works)
+    public async Task<SpoolProtocol.Visited> VisitAsync(MailboxId mailbox, bool works, Task preloading)
     {
         var shard = ShardId.Of(mailbox);
         var owner = region.Owners.Find(shard);
@@ -65,6 +67,7 @@ internal sealed class SpoolSender(
         var guard = new ShardEpoch(shard, owner.Epoch);
         var until = works ? DateTimeOffset.MaxValue : time.GetUtcNow();
         var rows = await store.ListDueAsync(mailbox, until, options.VisitRowsMax, CancellationToken.None);
+        await preloading;
         if (rows.IsEmpty)
         {
             await ReportRemovedAsync(mailbox);

@@ -99,6 +99,11 @@ internal sealed class MailboxLoading(
     private async Task<MailboxProtocol.Loaded> ReadAsync(object ticket)
     {
         var loadsAll = LoadsAll;
+        if (!loadsAll)
+        {
+            await dependencies.Preloaded.ReadAsync([mailbox]);
+        }
+
         var quota = dependencies.Notices is { Quotas: var quotas }
             ? await quotas.FindAsync(mailbox, CancellationToken.None) : null;
         var image = loadsAll

@@ -35,6 +35,9 @@ internal sealed class PreloadedMailboxes
         owners.Changed += () => _haveEpochsChanged = true;
     }
 
+    /// <summary>Reads these mailboxes and their accounts as a set. It does nothing on a single node.</summary>
+    public Func<IEnumerable<MailboxId>, Task> ReadAsync { get; set; } = static _ => Task.CompletedTask;
+
     /// <summary>Call it before the read, and pass each state that was read to the result.</summary>
     public Action<MailboxImage> BeginRead()
     {

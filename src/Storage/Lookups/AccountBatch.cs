@@ -2,20 +2,31 @@ using System.Collections.Concurrent;
 
 namespace MailCluster.Storage.Lookups;
 
-/// <summary>The statements of one round trip to PostgreSQL about a set of names, whose ids are not known yet.</summary>
-internal sealed class AccountBatch(string[] domains, string[] localParts)
+/// <summary>The statements of one round trip to PostgreSQL about a set of accounts, given by name or by id.</summary>
+internal sealed class AccountBatch
 {
     // OFFSET 0 keeps the planner from reordering the joins, so that each name costs a few index seeks.
     private const string Names = "FROM unnest($1, $2) AS named (domain, local_part) ";
 
-    private const string Accounts =
+    private const string ByName =
         Names + "CROSS JOIN LATERAL (SELECT id, tenant FROM account WHERE folded = named.local_part "
         + "AND domain = (SELECT id FROM domain WHERE folded = named.domain) OFFSET 0) wanted ";
 
+    // The ids are passed twice, so that the further parameters have the same numbers as with names.
+    private const string ById =
+        "FROM unnest($1, $2) AS named (id, again) "
+        + "CROSS JOIN LATERAL (SELECT id, tenant FROM account WHERE id = named.id OFFSET 0) wanted ";
+
     /// <summary>The keys are constants of the program.</summary>
-    private static readonly ConcurrentDictionary<string, string> s_statements = [];
+    private static readonly ConcurrentDictionary<(string From, string Sql), string> s_statements = [];
 
     private readonly List<SqlLookup> _lookups = [];
+    private readonly string _accounts;
+    private readonly object[] _keys;
+
+    public AccountBatch(string[] domains, string[] localParts) => (_accounts, _keys) = (ByName, [domains, localParts]);
+
+    public AccountBatch(long[] ids) => (_accounts, _keys) = (ById, [ids, ids]);
 
     public SqlLookup[] Lookups => [.. _lookups];
 
@@ -32,9 +43,9 @@ internal sealed class AccountBatch(string[] domains, string[] localParts)
 
     /// <summary>Runs a query for each name. $1 is the folded domain, and $2 the folded local part.</summary>
     public SqlLookup<T> ForEachName<T>(string sql, Func<ISqlRow, T> read) => Add(
-        s_statements.GetOrAdd(sql, static sql =>
-            $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(sql, "named.domain", "named.local_part")} OFFSET 0) q"),
-        read, domains, localParts);
+        s_statements.GetOrAdd((Names, sql), static key =>
+            $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(key.Sql, "named.domain", "named.local_part")} OFFSET 0) q"),
+        read, _keys);
 
     /// <summary>Runs a query for each account. $1 is its id, $2 its tenant, and further values begin at $3.</summary>
     /// <returns>
@@ -45,11 +56,11 @@ internal sealed class AccountBatch(string[] domains, string[] localParts)
         string sql, Func<ISqlRow, T> read, params object[] more)
     {
         var lookup = Add(
-            s_statements.GetOrAdd(sql, static sql =>
-                $"SELECT wanted.id, wanted.tenant, q.* {Accounts}LEFT JOIN LATERAL "
-                + $"(SELECT 1, one.* FROM ({Bind(sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true"),
+            s_statements.GetOrAdd((_accounts, sql), static key =>
+                $"SELECT wanted.id, wanted.tenant, q.* {key.From}LEFT JOIN LATERAL "
+                + $"(SELECT 1, one.* FROM ({Bind(key.Sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true"),
             row => (Key: (row.Number(0), row.Number(1)), Rows: row.IsNull(2) ? [] : new[] { read(new Rest(row)) }),
-            [domains, localParts, .. more]);
+            [.. _keys, .. more]);
         return () => lookup.Rows.GroupBy(static row => row.Key).ToDictionary(
             static rows => rows.Key, static rows => rows.SelectMany(static row => row.Rows).ToArray());
     }

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Lookups;
@@ -45,6 +46,20 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
                         .ToDictionary(static domain => domain, domain => domainOf(new("", domain))));
             },
             stop);
+    }
+
+    /// <summary>Fills the caches for deliveries whose recipients another node has looked up.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async Task ReadAsync(IEnumerable<MailboxId> mailboxes)
+    {
+        long[] ids = [.. mailboxes.Where(mailbox => quotas.Held(mailbox) is null).Select(static one => one.Value)];
+        if (ids.Length > 0)
+        {
+            var batch = new AccountBatch(ids);
+            var fills = Array.ConvertAll(parts.Value, part => part.Join(batch, NameUse.Spool));
+            await engine.LookUpAsync(batch.Lookups, CancellationToken.None).ConfigureAwait(false);
+            Array.ForEach(fills, static fill => fill());
+        }
     }
 
     private static AddressName OtherForm(AddressName name) =>

@@ -175,12 +175,13 @@ public sealed partial class CountedNode : IAsyncLifetime
     private static string SubjectOf(RoundTrip trip) =>
         trip.Statements.FirstOrDefault(statement => !Preamble().IsMatch(statement), "");
 
-    [GeneratedRegex(@"^(BEGIN|SET |SELECT set_config)")]
+    [GeneratedRegex(@"^(BEGIN|ROLLBACK|SET |SELECT set_config)")]
     private static partial Regex Preamble();
 
-    /// <summary>Matches what runs on timers: membership, scans of the queues, and delayed bookkeeping.</summary>
+    /// <summary>Matches membership, scans of the queues, bookkeeping, and reads that follow a new user.</summary>
     [GeneratedRegex(
         @"^$|^LISTEN|pg_is_in_recovery|pg_stat_activity|^WITH RECURSIVE queue|next_attempt \+ 0"
+        + "|foreign_hash IS NOT NULL|FROM login_provider$"
         + @"|(FROM|INTO|UPDATE) (node|shard|history|counter|activity|recent_login|last_login)\b|INTO message_cache")]
     private static partial Regex Background();
 }

@@ -66,6 +66,18 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
     }
 
     [Fact]
+    public async Task The_owner_of_200_spooled_copies_reads_their_mailboxes_as_a_set()
+    {
+        MailboxId[] all = [.. (await IdsAsync(await node.AddDomainAsync(200))).Select(id => new MailboxId(id))];
+        var region = node.Service<MailboxRegion>();
+        await node.AssertAtMostAsync(1, async () =>
+        {
+            await region.Dependencies.Preloaded.ReadAsync(all);
+            await Task.WhenAll(all.Select(mailbox => region.PrepareAsync(mailbox, TimeSpan.FromMinutes(1)).AsTask()));
+        });
+    }
+
+    [Fact]
     public async Task One_lookup_finds_both_forms_of_a_domain_and_its_catch_all()
     {
         await Store.Directory.AddDomainAsync("books", "Bücher.test", Token);
@@ -221,7 +233,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
         var ids = await IdsAsync(await node.AddDomainAsync(3000));
         await node.AssertAtMostAsync(3, () => Store.Trace.WriteAsync(
             [], 202601, [.. ids.Select(id => KeyValuePair.Create(id, new MailTraffic(1, 7, 0, 0)))], Token));
-        Assert.Equal(3000, await NumberAsync("SELECT count(*) FROM traffic WHERE received_octets = 7"));
+        Assert.Equal(ids.Length, await NumberAsync("SELECT count(*) FROM traffic WHERE received_octets = 7"));
     }
 
     [Fact]
