@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Shared;
@@ -24,7 +23,7 @@ internal sealed class ArchiveStore : IArchiveStore, IDisposable
     {
         _engine = engine;
         _targets = new(TenantsMax, CacheLifetime, time);
-        Tenants = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        Tenants = OwnerQuery.Archives.NewCache(engine, CacheLifetime, time);
         engine.LimitsChanged += Clear;
         engine.DirectoryChanged += ClearTargets;
     }
@@ -75,12 +74,4 @@ internal sealed class ArchiveStore : IArchiveStore, IDisposable
 
     /// <summary>A rename may have changed the address or the tenant's domain.</summary>
     private void ClearTargets(string domain) => _targets.Clear();
-
-    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
-        static session => session.NumberAsync("SELECT max(tenant) FROM tenant_archive"), CancellationToken.None)
-        .ConfigureAwait(false) is not null;
-
-    private ValueTask<ImmutableArray<long>> FilterAsync(long[] tenants) => _engine.ReadAsync(
-        session => session.NumbersAsync("SELECT tenant FROM tenant_archive WHERE tenant = ANY ($1)", tenants),
-        CancellationToken.None);
 }

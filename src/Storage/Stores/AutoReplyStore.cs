@@ -49,11 +49,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
             cancellationToken);
 
     public ValueTask<ImmutableArray<long>> FilterMailboxesAsync(long[] mailboxes, DateTimeOffset now) =>
-        engine.ReadAsync(
-            session => session.NumbersAsync(
-                "SELECT mailbox FROM auto_reply WHERE mailbox = ANY ($1) AND ends > $2", mailboxes,
-                now.ToUnixTimeMilliseconds()),
-            CancellationToken.None);
+        OwnerQuery.AutoReplies.FilterAsync(engine, mailboxes, now.ToUnixTimeMilliseconds());
 
     public Task<bool> SetAsync(MailboxId mailbox, AutoReply? reply, CancellationToken cancellationToken) =>
         engine.WriteAsync(

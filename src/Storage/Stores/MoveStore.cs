@@ -9,8 +9,6 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Stores each user's <see cref="MoveState"/>. Logins and routing read it with the cached account.</summary>
 internal sealed class MoveStore : IDisposable
 {
-    private const string Held = "FROM user_move WHERE state IN (1, 2)";
-
     private const string Set = "INSERT INTO user_move (mailbox, state) SELECT id, $2 FROM account WHERE id = ANY ($1) "
         + "ON CONFLICT (mailbox) DO UPDATE SET state = excluded.state";
 
@@ -22,7 +20,7 @@ internal sealed class MoveStore : IDisposable
     public MoveStore(ISqlEngine engine, TimeProvider time)
     {
         _engine = engine;
-        _held = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        _held = OwnerQuery.Moves.NewCache(engine, CacheLifetime, time);
         HeldMailboxes = new(_held);
         engine.LimitsChanged += _held.Clear;
     }
@@ -63,12 +61,4 @@ internal sealed class MoveStore : IDisposable
             cancellationToken).ConfigureAwait(false) ?? 0;
 
     public void Dispose() => _engine.LimitsChanged -= _held.Clear;
-
-    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
-        static session => session.NumberAsync($"SELECT max(mailbox) {Held}"), CancellationToken.None)
-        .ConfigureAwait(false) is not null;
-
-    private ValueTask<ImmutableArray<long>> FilterAsync(long[] mailboxes) => _engine.ReadAsync(
-        session => session.NumbersAsync($"SELECT mailbox {Held} AND mailbox = ANY ($1)", mailboxes),
-        CancellationToken.None);
 }

@@ -13,18 +13,6 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
 {
     public const int EntriesMax = 10_000;
 
-    // Recipients wait for these queries. With min(), each reads one index entry per list, however long the list is.
-    private const string FirstOwner =
-        "SELECT coalesce((SELECT min(mailbox) FROM user_sender), (SELECT min(tenant) FROM tenant_sender), "
-        + "(SELECT min(tenant) FROM tenant_quarantine))";
-
-    private const string Owners =
-        "SELECT -id FROM tenant t WHERE id = ANY ($1) "
-        + "AND (SELECT min(pattern) FROM tenant_sender s WHERE s.tenant = t.id) IS NOT NULL "
-        + "UNION ALL SELECT -tenant FROM tenant_quarantine WHERE tenant = ANY ($1) "
-        + "UNION ALL SELECT id FROM mailbox m WHERE id = ANY ($2) "
-        + "AND (SELECT min(pattern) FROM user_sender s WHERE s.mailbox = m.id) IS NOT NULL";
-
     private const string Match =
         "SELECT -tenant, pattern, allows, added FROM tenant_sender WHERE tenant = ANY ($1) AND pattern = ANY ($3) "
         + "UNION ALL SELECT mailbox, pattern, allows, added FROM user_sender WHERE mailbox = ANY ($2) "
@@ -34,17 +22,13 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     private static readonly ChangeNotice s_notice = new(null, Limits: true);
 
     /// <summary>Returns whether there is any list or quarantine.</summary>
-    public async ValueTask<bool> IsUsedAsync() =>
-        await engine.ReadAsync(static session => session.NumberAsync(FirstOwner), CancellationToken.None)
-            .ConfigureAwait(false) is not null;
+    public ValueTask<bool> IsUsedAsync() => OwnerQuery.SenderLists.IsUsedAsync(engine);
 
     /// <summary>Returns those of the users that have a list, and of the tenants with a list or a quarantine.</summary>
     /// <param name="owners">The values of <see cref="ListOwner"/>.</param>
-    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(long[] owners) => engine.ReadAsync(
-        session => session.NumbersAsync(
-            Owners, owners.Where(static id => id < 0).Select(static id => -id).ToArray(),
-            Array.FindAll(owners, static id => id > 0)),
-        CancellationToken.None);
+    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(long[] owners) => OwnerQuery.SenderLists.FilterAsync(
+        engine, Array.FindAll(owners, static id => id > 0),
+        owners.Where(static id => id < 0).Select(static id => -id).ToArray());
 
     public async ValueTask<SenderMatches> MatchAsync(
         IReadOnlyCollection<ListOwner> owners, IEnumerable<ClaimedSender> senders, CancellationToken cancellationToken)

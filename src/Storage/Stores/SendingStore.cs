@@ -127,19 +127,23 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         var pools = await SourcePoolStore.ReadAllAsync(session).ConfigureAwait(false);
         var withPool = pools.IsEmpty ? []
             : await session.NumbersAsync(TenantsWithPool, SendingSetting.None).ConfigureAwait(false);
-        var ofDestinations = await session.ListAsync(
+        var ofDestinations = new SqlLookup<(string, string, string)>(
             "SELECT destination, name, value FROM destination_sending",
-            static row => (row.Text(0), row.Text(1), row.Text(2))).ConfigureAwait(false);
+            static row => (row.Text(0), row.Text(1), row.Text(2)));
+        var ofHost = new SqlLookup<(string, string)>(
+            "SELECT name, value FROM tenant_sending WHERE tenant = 0", static row => (row.Text(0), row.Text(1)));
+        var isSet = new SqlLookup<(bool ByTenant, bool ByUser)>(
+            "SELECT (SELECT max(tenant) FROM tenant_sending), (SELECT max(account) FROM account_sending)",
+            static row => (row.NumberOrNull(0) > 0, !row.IsNull(1)));
+        await session.LookUpAsync(ofDestinations, ofHost, isSet).ConfigureAwait(false);
         return new SendingRules
         {
             Pools = pools.ToDictionary(static pool => pool.Name),
-            Tenants = new() { [default] = await ReadAsync(session, SendingOwner.Host).ConfigureAwait(false) },
-            Destinations = ByOwner(ofDestinations),
+            Tenants = new() { [default] = ofHost.Rows.ToDictionary() },
+            Destinations = ByOwner(ofDestinations.Rows),
             TenantsWithPool = [.. withPool.Where(static id => id != 0).Select(static id => new TenantId(id))],
-            HasTenantValues = await session.NumberAsync("SELECT max(tenant) FROM tenant_sending")
-                .ConfigureAwait(false) > 0,
-            HasUserValues = await session.NumberAsync("SELECT account FROM account_sending LIMIT 1")
-                .ConfigureAwait(false) is not null,
+            HasTenantValues = isSet.Rows[0].ByTenant,
+            HasUserValues = isSet.Rows[0].ByUser,
         };
     }
 

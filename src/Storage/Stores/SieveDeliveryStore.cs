@@ -34,19 +34,11 @@ internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
             .Select(mark => (Mark, (object[])[record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds()]))
             .Prepend((Trim, [record.Mailbox.Value, record.Now.ToUnixTimeMilliseconds(), MarksMax]));
 
-    public async ValueTask<bool> IsUsedAsync(bool byUsers) => await _engine.ReadAsync(
-        session => session.NumberAsync(byUsers
-            ? "SELECT min(mailbox) FROM sieve_script WHERE mailbox > 0 AND is_active = 1"
-            : "SELECT min(tenant) FROM sieve_script WHERE mailbox = 0 AND is_active = 1"),
-        CancellationToken.None).ConfigureAwait(false) is not null;
+    public ValueTask<bool> IsUsedAsync(bool byUsers) =>
+        (byUsers ? OwnerQuery.UserScripts : OwnerQuery.TenantScripts).IsUsedAsync(_engine);
 
-    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids) => _engine.ReadAsync(
-        session => session.NumbersAsync(
-            areUsers
-                ? "SELECT mailbox FROM sieve_script WHERE mailbox = ANY ($1) AND is_active = 1"
-                : "SELECT tenant FROM sieve_script WHERE mailbox = 0 AND tenant = ANY ($1) AND is_active = 1",
-            ids),
-        CancellationToken.None);
+    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids) =>
+        (areUsers ? OwnerQuery.UserScripts : OwnerQuery.TenantScripts).FilterAsync(_engine, ids);
 
     public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => _engine.ReadAsync(
         session => name is not null ? SieveScriptStore.GetAsync(session, owner, name) : session.FindAsync(

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Shared;
 
@@ -14,7 +13,7 @@ internal sealed class SubjectSettingStore : IDisposable
     public SubjectSettingStore(ISqlEngine engine, TimeProvider time)
     {
         _engine = engine;
-        Tenants = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        Tenants = OwnerQuery.Subjects.NewCache(engine, CacheLifetime, time);
         engine.LimitsChanged += Tenants.Clear;
     }
 
@@ -31,12 +30,4 @@ internal sealed class SubjectSettingStore : IDisposable
     }
 
     public void Dispose() => _engine.LimitsChanged -= Tenants.Clear;
-
-    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
-        static session => session.NumberAsync("SELECT max(tenant) FROM tenant_trace"), CancellationToken.None)
-        .ConfigureAwait(false) is not null;
-
-    private ValueTask<ImmutableArray<long>> FilterAsync(long[] tenants) => _engine.ReadAsync(
-        session => session.NumbersAsync("SELECT tenant FROM tenant_trace WHERE tenant = ANY ($1)", tenants),
-        CancellationToken.None);
 }

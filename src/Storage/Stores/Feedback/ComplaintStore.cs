@@ -41,7 +41,7 @@ internal sealed class ComplaintStore : IDisposable
     public ComplaintStore(ISqlEngine engine, TimeProvider time)
     {
         _engine = engine;
-        Held = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        Held = OwnerQuery.ComplaintHolds.NewCache(engine, CacheLifetime, time);
         engine.LimitsChanged += Held.Clear;
     }
 
@@ -102,13 +102,4 @@ internal sealed class ComplaintStore : IDisposable
             cancellationToken).ConfigureAwait(false) > 0;
 
     public void Dispose() => _engine.LimitsChanged -= Held.Clear;
-
-    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
-        static session => session.NumberAsync("SELECT account FROM complaint_hold WHERE is_held = 1 LIMIT 1"),
-        CancellationToken.None).ConfigureAwait(false) is not null;
-
-    private ValueTask<ImmutableArray<long>> FilterAsync(long[] accounts) => _engine.ReadAsync(
-        session => session.NumbersAsync(
-            "SELECT account FROM complaint_hold WHERE account = ANY ($1) AND is_held = 1", accounts),
-        CancellationToken.None);
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
@@ -19,7 +18,7 @@ internal sealed class JunkModelStore : IDisposable
     public JunkModelStore(ISqlEngine engine, TimeProvider time)
     {
         _engine = engine;
-        OptedOut = new(IsUsedAsync, FilterAsync, CacheLifetime, time);
+        OptedOut = OwnerQuery.JunkOptOuts.NewCache(engine, CacheLifetime, time);
         engine.LimitsChanged += OptedOut.Clear;
     }
 
@@ -63,12 +62,4 @@ internal sealed class JunkModelStore : IDisposable
             static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken);
 
     public void Dispose() => _engine.LimitsChanged -= OptedOut.Clear;
-
-    private async ValueTask<bool> IsUsedAsync() => await _engine.ReadAsync(
-        static session => session.NumberAsync("SELECT max(tenant) FROM tenant_junk_opt_out"), CancellationToken.None)
-        .ConfigureAwait(false) is not null;
-
-    private ValueTask<ImmutableArray<long>> FilterAsync(long[] tenants) => _engine.ReadAsync(
-        session => session.NumbersAsync("SELECT tenant FROM tenant_junk_opt_out WHERE tenant = ANY ($1)", tenants),
-        CancellationToken.None);
 }
