@@ -406,6 +406,7 @@ public sealed class DoctorTests : IAsyncLifetime
         Set("Store:Objects:Endpoint", $"http://{FreeEndpoint()}");
         Set("Store:Objects:Bucket", "mail");
         Set("Store:Objects:CredentialsFile", credentials);
+        Set("Store:Objects:Timeout", "00:01:00"); // On a busy machine, loading the S3 client takes seconds.
         (await DoctorAsync()).AssertProblem("objects", "error", credentials);
 
         File.WriteAllText(credentials, "aws_access_key_id = key\naws_secret_access_key = secret\n");
