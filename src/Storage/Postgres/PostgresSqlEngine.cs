@@ -63,7 +63,7 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
                 cancellationToken).ConfigureAwait(false) is { } done)
             {
                 feed.Raise(done.Names, done.Limits);
-                return done.Result;
+                return done.Outcome;
             }
 
             if (clock.GetElapsedTime(began) > options.LockWaitMax)

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>The result of a directory change, with all its notices.</summary>
-internal readonly record struct NoticedChange<T>(T Result, string[] Names, bool Limits);
+internal readonly record struct NoticedChange<T>(T Outcome, string[] Names, bool Limits);
 
 /// <summary>The session of a directory change. It collects the notices, and has the ids that were reserved.</summary>
 internal sealed class DirectorySession(ISqlSession session, Dictionary<string, (long Next, long End)> ids) : ISqlSession
