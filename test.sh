@@ -220,6 +220,10 @@ for name in "${runs[@]}"; do
     head -n 60 "TestResults/$name.failures"
   fi
 done
+if [ -n "$JOINED_GROUPS" ] && [ -z "${FILTER:-}" ] && ! grep -q '[1-9]' TestResults/{alone,parallel}.counts; then
+  echo "== no integration test has run"
+  failed=$((failed + 1))
+fi
 if [ "$failed" -gt 0 ] && [ -s TestResults/stalls.log ]; then
   echo "== the longest stalls of this machine, with the time (UTC) at which they ended"
   awk '{ print $(NF - 1), $0 }' TestResults/stalls.log | sort -rn | head -n 10 | cut -d ' ' -f 2-

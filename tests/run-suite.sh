@@ -161,14 +161,15 @@ esac
 
 # A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
 # micromamba the Kubernetes tools and Garage.
-can_install() {
-  case $groups in
-    kubernetes) command -v micromamba >/dev/null ;;
-    *object* | *upgrades*) command -v micromamba >/dev/null && [ "$(id -u)" = 0 ] ;;
-    *) [ "$(id -u)" = 0 ] ;;
-  esac
-}
-if can_install; then failed=$((failed + skipped)) skipped=0; fi
+excused=0
+if [ "$suite" = kubernetes ]; then
+  command -v micromamba >/dev/null || excused=$skipped
+elif [ "$(id -u)" != 0 ]; then
+  excused=$skipped
+elif [ "$skipped" -gt 0 ] && ! command -v micromamba >/dev/null; then
+  excused=$(grep -sioP '<reason>((?!</reason>).)*garage' "$results.xml" | wc -l)
+fi
+failed=$((failed + skipped - excused)) skipped=$excused
 echo "$passed $failed $skipped" >"$results.counts"
 cpu_seconds=$(($(sed 's/.*) //' /proc/$$/stat | awk '{ print $14 + $15 }') / $(getconf CLK_TCK))) # of its children
 echo "$suite: $passed passed, $failed failed, in $SECONDS s and $cpu_seconds CPU s"

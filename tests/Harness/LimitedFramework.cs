@@ -67,9 +67,11 @@ public sealed class LimitedFramework : XunitTestFramework
             XunitTestCollectionRunnerContext ctxt, IXunitTestClass? testClass,
             IReadOnlyCollection<IXunitTestCase> testCases)
         {
+            progress.IsWaiting = ctxt.TestCollection.DisableParallelization;
             using var alone = ctxt.TestCollection.DisableParallelization
                 ? await MachineLock.TakeAsync("alone", ctxt.CancellationTokenSource.Token)
                 : null;
+            progress.IsWaiting = false;
             FailureLog.BeginClass();
             return await new LimitedClassRunner(progress).Run(
                 testClass!, testCases, ctxt.ExplicitOption, ctxt.MessageBus, ctxt.TestCaseOrderer,

@@ -18,10 +18,13 @@ internal sealed class ProgressLines : IDisposable
         {
             var output = new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true };
             _timer = new Timer(
-                _ => output.WriteLine($"   {suite}: {100 * _cases / cases} %, {_tests} tests, {_failed} failures"),
+                _ => output.WriteLine($"   {suite}: {100 * _cases / cases} %, {_tests} tests, {_failed} failures"
+                    + (IsWaiting ? "; waiting for a timing test in another process" : "")),
                 null, Interval, Interval);
         }
     }
+
+    public bool IsWaiting { get; set; }
 
     /// <param name="cases">A theory is one case, but as many tests as it has rows.</param>
     public void Add(int cases, RunSummary summary)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Xunit;
 using Xunit.v3;
 
 namespace MailCluster.Harness;
@@ -11,7 +12,7 @@ internal static class TimeLimit
 
     /// <summary>
     /// Runs the work on another thread, because it may block. After the limit, this adds an error and returns
-    /// <paramref name="late"/>. The work is abandoned then, because a thread cannot be stopped.
+    /// <paramref name="late"/>. The work is cancelled and abandoned, because a thread cannot be stopped.
     /// </summary>
     public static async ValueTask<T> RunAsync<T>(
         string subject, Func<ValueTask<T>> work, ExceptionAggregator errors, T late)
@@ -23,6 +24,11 @@ internal static class TimeLimit
         catch (TimeoutException)
         {
             errors.Add(new TimeoutException($"{subject} did not end within {Value.TotalSeconds} seconds."));
+            if (TestContext.Current.Test is not null)
+            {
+                TestContext.Current.CancelCurrentTest();
+            }
+
             return late;
         }
     }

@@ -107,7 +107,7 @@ public sealed class StoredDataTests
 
         // An import gives new POP3 unique-ids and modification sequences, and does not keep \Recent.
         static string Exported(JsonNode data) =>
-            Regex.Replace(data.ToString(), @"""uidl"": .*|MODSEQ \(?\d+|RECENT \d+|\\\\Recent ?", "");
+            Regex.Replace(data.ToString(), @"uidl.: .*|MODSEQ \(?\d+|RECENT \d+|\\\\Recent ?", "");
     }
 
     private static void Unpack(string version, string name, string folder) => Tool.Run(

@@ -56,7 +56,7 @@ public sealed class ArrivalTests
     {
         var plan = new SizePlan("here", [new SizeBin(1000, 1), new SizeBin(2000, 0), new SizeBin(4000, 3)]);
         var sizes = new SizeDistribution(plan);
-        var random = new Random(5);
+        var random = new Random(TestSeed.Get(5));
         var drawn = Enumerable.Range(0, 100_000).Select(_ => sizes.Draw(random)).ToArray();
         Assert.InRange(drawn.Count(size => size <= 1000), 25_000 - 700, 25_000 + 700);
         Assert.DoesNotContain(drawn, size => size is > 1000 and <= 2000 or < 1 or > 4000);
@@ -70,7 +70,7 @@ public sealed class ArrivalTests
         var process = new ArrivalProcess(
             new ArrivalPlan(
                 kind, [.. steps.Select(step => new ArrivalStep(TimeSpan.FromSeconds(step.For), step.Rate))], burst),
-            duration, new Random(11));
+            duration, new Random(TestSeed.Get(11)));
         var times = new List<double>();
         while (process.TryNext(out var nanoseconds))
         {

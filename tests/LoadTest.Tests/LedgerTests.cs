@@ -161,7 +161,7 @@ public sealed class LedgerTests : IDisposable
     public void Users_of_a_tenant_are_drawn_from_that_tenant_only()
     {
         var users = new Population(new UserPlan(10, 3, "u{0:000}", "t{0}.test", null, true), "secret");
-        var random = new Random(1);
+        var random = new Random(TestSeed.Get(1));
         var drawn = Enumerable.Range(0, 500).Select(_ => users.AddressText(users.Draw(random, 2))).Distinct().Order();
         Assert.Equal(["u001@t2.test", "u002@t2.test", "u003@t2.test"], drawn);
         Assert.Equal(10, Enumerable.Range(0, 500).Select(_ => users.Draw(random, 0)).Distinct().Count());

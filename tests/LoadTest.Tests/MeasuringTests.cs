@@ -9,7 +9,7 @@ public sealed class MeasuringTests
     [Fact]
     public void Percentiles_are_those_of_the_sorted_values_and_at_most_a_64th_too_great()
     {
-        var random = new Random(3);
+        var random = new Random(TestSeed.Get(3));
         var values = Enumerable.Range(0, 50_000)
             .Select(_ => (long)Math.Exp(random.NextDouble() * 20)).Order().ToArray();
         var histogram = new LatencyHistogram();

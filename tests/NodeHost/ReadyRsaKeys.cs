@@ -14,7 +14,8 @@ public static class ReadyRsaKeys
     private static readonly string Folder =
         Path.Combine(Path.GetDirectoryName(typeof(ReadyRsaKeys).Assembly.Location)!, "rsa-keys");
 
-    private static int s_taken;
+    /// <summary>The nodes of a cluster begin with different keys.</summary>
+    private static int s_taken = Environment.ProcessId;
 
     /// <summary>Makes the nodes of this process use these keys for DKIM.</summary>
     public static void UseForDkim() => SigningKeys.RsaSource = Next;

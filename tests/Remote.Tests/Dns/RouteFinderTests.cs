@@ -48,8 +48,8 @@ public sealed class RouteFinderTests : IAsyncDisposable
             _dns.Add(name, "192.0.2.1");
         }
 
-        var finder = Finder(new RouteOptions(), new Random(4711));
-        var same = Finder(new RouteOptions(), new Random(4711));
+        var finder = Finder(new RouteOptions(), new Random(TestSeed.Get(4711)));
+        var same = Finder(new RouteOptions(), new Random(TestSeed.Get(4711)));
         HashSet<string> firsts = [];
         for (var i = 0; i < 40; i++)
         {
