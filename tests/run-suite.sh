@@ -31,7 +31,9 @@ case $suite in
   Actors.Tests | object-store)
     export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
   Frontend.Tests) export DOTNET_TC_CallCountThreshold=400 ;; # most of its code runs only a few hundred times
-  Simulation* | seeds) # it runs at low priority, where the threads of the server collector spin for each other
+  Simulation) # too short to gain from profiles
+    export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 DOTNET_gcServer=0 DOTNET_GCgen0size=8000000 ;;
+  *seeds) # it runs at low priority, where the threads of the server collector spin for each other
     export DOTNET_TieredPGO=1 DOTNET_gcServer=0 DOTNET_GCgen0size=8000000 ;;
   [A-Z]* | fuzz) ;;
   *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds

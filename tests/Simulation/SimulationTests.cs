@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Simulation;
@@ -12,6 +13,8 @@ public sealed class SimulationTests
 {
     private const int PlantedWithin = 500;
     private const int BatchSeeds = 100;
+
+    private static readonly int TracedSeeds = SeedCount.Of(20);
 
     /// <summary>Divides the seeds into batches, each of which fits into the time limit of a test.</summary>
     public static TheoryData<int, int> Batches => new(TestSeed
@@ -55,7 +58,7 @@ public sealed class SimulationTests
     public async Task The_same_seed_gives_the_same_run_in_every_process()
     {
         string[] traces = await Task.WhenAll(TracesAsync(), TracesAsync());
-        Assert.Equal(20, traces[0].Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+        Assert.Equal(TracedSeeds, traces[0].Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
         Assert.Equal(traces[0], traces[1]);
     }
 
@@ -93,7 +96,8 @@ public sealed class SimulationTests
 
     private static async Task<string> TracesAsync()
     {
-        using var process = Process.Start(new ProcessStartInfo(Environment.ProcessPath!, ["--traces", "1", "20"])
+        var seeds = TracedSeeds.ToString(CultureInfo.InvariantCulture);
+        using var process = Process.Start(new ProcessStartInfo(Environment.ProcessPath!, ["--traces", "1", seeds])
         {
             RedirectStandardOutput = true,
         })!;
