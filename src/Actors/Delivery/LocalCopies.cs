@@ -30,8 +30,10 @@ internal readonly record struct DirectMessage(
 /// </summary>
 internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, ClusterUpgrade upgrade)
 {
+    private readonly Lock _gate = new();
+
     /// <summary>The latest read for a single row. The other members of a list need the same bytes.</summary>
-    private volatile Tuple<BodyId, Task<ReadOnlyMemory<byte>[]>>? _latest;
+    private (BodyId Body, Task<ReadOnlyMemory<byte>[]>? Read) _latest;
 
     /// <summary>Returns the mailbox's address, or null if it is gone or its copies get no fields yet.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -81,10 +83,24 @@ internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, Clust
 
     /// <summary>Reads the bytes of a stored message that <see cref="Copy"/> needs.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public Task<ReadOnlyMemory<byte>[]> ReadBeginningsAsync(ImmutableArray<SpoolRow> rows) =>
-        rows is not [var row] ? ReadAsync(rows)
-        : _latest is (var body, { IsFaulted: false } read) && body == row.Body ? read
-        : (_latest = new(row.Body, ReadAsync(rows))).Item2;
+    public Task<ReadOnlyMemory<byte>[]> ReadBeginningsAsync(ImmutableArray<SpoolRow> rows)
+    {
+        if (rows is not [var row])
+        {
+            return ReadAsync(rows);
+        }
+
+        lock (_gate)
+        {
+            if (_latest.Body != row.Body || _latest.Read is not { IsFaulted: false } read)
+            {
+                read = ReadAsync(rows);
+                _latest = (row.Body, read);
+            }
+
+            return read;
+        }
+    }
 
     private async Task<ReadOnlyMemory<byte>[]> ReadAsync(ImmutableArray<SpoolRow> rows)
     {

@@ -7,6 +7,9 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Outbound;
 
+/// <param name="Cause">The new mail for which the actor is started, or null.</param>
+internal sealed record DomainStart(DateTimeOffset BackoffUntil, OutboundProtocol.Arrived? Cause);
+
 /// <summary>
 /// Sends the queued mail for one remote domain. It serves the tenants in turn and adapts its concurrency to the
 /// domain's servers. If they are unreachable, all mail is deferred, except mail on a tenant's own route.
@@ -49,11 +52,9 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     // The queue whose rows were read along with the first list of queues, and the time up to which they were due.
     private (QueueKey Queue, DateTimeOffset Until)? _firstRead;
 
-    /// <param name="cause">The new mail for which the actor is started, or null.</param>
-    public DomainActor(
-        string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil, OutboundProtocol.Arrived? cause)
+    public DomainActor(string domain, DomainDependencies dependencies, DomainStart start)
     {
-        (_domain, _dependencies, _backoffUntil, _cause) = (domain, dependencies, backoffUntil, cause);
+        (_domain, _dependencies, (_backoffUntil, _cause)) = (domain, dependencies, start);
         _pace = new DomainPace(_limits);
     }
 
@@ -65,7 +66,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
     public static Props Props(
         string domain, DomainDependencies dependencies, DateTimeOffset backoffUntil, OutboundProtocol.Arrived? cause) =>
-        Akka.Actor.Props.Create(() => new DomainActor(domain, dependencies, backoffUntil, cause));
+        Akka.Actor.Props.Create<DomainActor>(domain, dependencies, new DomainStart(backoffUntil, cause));
 
     protected override void PreStart() => ReadGroup.Run(() =>
     {
