@@ -77,7 +77,7 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
             {
                 var session = new PostgresQueries(connection, stop);
                 return (await MeasureRoundTripAsync(session, time).ConfigureAwait(false),
-                    await OpenTransaction.ListAsync(session).ConfigureAwait(false));
+                    await OpenTransaction.ListAsync(session).ConfigureAwait(false) ?? []);
             },
             time, cancellationToken).ConfigureAwait(false);
         _seen = open.Select(static each => each.Id).Distinct()

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -21,10 +22,20 @@ internal sealed record OpenTransaction(long Process, string User, string Applica
         """;
 
     /// <summary>Lists the oldest transactions of this database, after those whose age is hidden.</summary>
-    public static async ValueTask<IReadOnlyList<OpenTransaction>> ListAsync(ISqlSession session) =>
-        await session.ListAsync(Oldest, static row => new OpenTransaction(
-            row.Number(0), row.Text(1), row.Text(2),
-            row.IsNull(3) ? null : TimeSpan.FromMilliseconds(row.Number(3)), row.Text(4))).ConfigureAwait(false);
+    /// <returns>Null if the server does not let this role read its views of sessions and locks.</returns>
+    public static async ValueTask<IReadOnlyList<OpenTransaction>?> ListAsync(ISqlSession session)
+    {
+        try
+        {
+            return await session.ListAsync(Oldest, static row => new OpenTransaction(
+                row.Number(0), row.Text(1), row.Text(2),
+                row.IsNull(3) ? null : TimeSpan.FromMilliseconds(row.Number(3)), row.Text(4))).ConfigureAwait(false);
+        }
+        catch (PostgresException error) when (!PostgresErrors.EndsConnection(error))
+        {
+            return null;
+        }
+    }
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,

@@ -113,7 +113,8 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
                 {
                     var open = await OpenTransaction.ListAsync(new PostgresQueries(connection, cancellationToken))
                         .ConfigureAwait(false);
-                    PostgresLog.MigrationWaits(log, step, open.Count > 0 ? string.Join(", ", open.Take(3)) : "none");
+                    PostgresLog.MigrationWaits(
+                        log, step, open?.Count > 0 ? string.Join(", ", open.Take(3)) : "unknown");
                 }
 
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);

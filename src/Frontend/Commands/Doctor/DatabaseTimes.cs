@@ -34,11 +34,15 @@ internal static class DatabaseTimes
                 trip <= s_roundTripMax, Invariant($"The round-trip time is {trip.TotalMilliseconds:0.0} ms."),
                 "Every command waits for several round trips. Run the nodes in the database's region."),
             commit,
-            Judge([.. after.IntersectBy(before.Select(static each => each.Id), static each => each.Id)]),
+            before is null || after is null
+                ? Finding.Skipped(
+                    Subject, "Open transactions cannot be listed.",
+                    "Let MailCluster's role read pg_stat_activity, pg_stat_progress_vacuum and pg_locks.")
+                : Judge([.. after.IntersectBy(before.Select(static each => each.Id), static each => each.Id)]),
         ];
     }
 
-    public static Finding Judge(OpenTransaction[] open)
+    private static Finding Judge(OpenTransaction[] open)
     {
         var oldest = open.MaxBy(static each => each.Age);
         if (!(oldest?.Age > s_transactionMax) && Array.Find(open, static each => each.Age is null) is { } hidden)
