@@ -62,14 +62,14 @@ public sealed record DeliveryOptions
     public int UnknownAttemptsMax { get; init; } = 60;
 
     /// <summary>
-    /// How much longer a forwarded message waits for the owner's commit. The default of 10 s covers two slow commits.
+    /// How much longer a forwarded message waits for the owner's commit. The default of 20 s covers four slow commits.
     /// Spooling the message sooner would only add a conflicting write to a database that is slow already.
     /// </summary>
-    internal TimeSpan CommitPatience { get; init; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan CommitPatience { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Returns that time, limited to half of what is left of the acknowledgement delay.</summary>
-    internal TimeSpan CommitPatienceWithin(TimeSpan acknowledgementDelay) => TimeSpan.FromTicks(
-        Math.Clamp(((acknowledgementDelay / 2) - PatienceWithin(acknowledgementDelay)).Ticks, 0, CommitPatience.Ticks));
+    /// <summary>Returns that time, shortened to leave a fifth of the acknowledgement delay for the spool.</summary>
+    internal TimeSpan CommitPatienceWithin(TimeSpan acknowledgementDelay) => TimeSpan.FromTicks(Math.Clamp(
+        ((acknowledgementDelay * 0.8) - (PatienceWithin(acknowledgementDelay) * 2)).Ticks, 0, CommitPatience.Ticks));
 
     /// <summary>
     /// Returns the timeout for direct delivery. It uses at most half of the acknowledgement delay, which leaves the

@@ -129,14 +129,7 @@ internal sealed class CommitQueue : ICommitter
             }
 
             var mine = Joined(lane);
-            var octets = 0L;
-            while (octets < octetsMax && into.Count < unitsMax && TryNext(ref mine, out var entry))
-            {
-                Dequeue(entry);
-                into.Add(entry);
-                octets += entry.Weight;
-            }
-
+            Fill(octetsMax, unitsMax, into, ref mine);
             if (into.Count == 0)
             {
                 return false;
@@ -146,6 +139,16 @@ internal sealed class CommitQueue : ICommitter
             Mark(mine, true);
             _pace.Begin();
             return true;
+        }
+    }
+
+    /// <summary>Adds the write batches that have arrived in the caller's lanes since <see cref="TryTake"/>.</summary>
+    public void TakeMore(long octetsMax, int unitsMax, List<CommitEntry> into, ref uint claimed)
+    {
+        lock (_gate)
+        {
+            Fill(octetsMax - into.Sum(static entry => entry.Weight), unitsMax, into, ref claimed);
+            Mark(claimed, true);
         }
     }
 
@@ -297,6 +300,16 @@ internal sealed class CommitQueue : ICommitter
         }
 
         return mine;
+    }
+
+    private void Fill(long octetsLeft, int unitsMax, List<CommitEntry> into, ref uint mine)
+    {
+        while (octetsLeft > 0 && into.Count < unitsMax && TryNext(ref mine, out var entry))
+        {
+            Dequeue(entry);
+            into.Add(entry);
+            octetsLeft -= entry.Weight;
+        }
     }
 
     private uint Of(long number) => 1u << (int)((ulong)number % (uint)_lanes.Length);

@@ -10,6 +10,8 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal static class FolderSql
 {
+    public const string FolderExists = "the folder already exists";
+
     private const string SetFlags =
         "WITH f AS (UPDATE folder SET highest_modseq = $3 WHERE mailbox = $1 AND id = $2 AND highest_modseq <= $3 "
         + "RETURNING 1), c AS (UPDATE message SET flags = (flags & ~$5::int) | $6::int, "
@@ -24,7 +26,7 @@ internal static class FolderSql
         + "next_uidvalidity = greatest(next_uidvalidity, $4 + 1) WHERE id = $1 RETURNING modseq), "
         + "f AS (INSERT INTO folder (mailbox, id, name, uidvalidity, highest_modseq, special_use) "
         + "SELECT $1, $2, $3, $4, modseq, nullif($5, '') FROM m ON CONFLICT DO NOTHING RETURNING 1) "
-        + "SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', 'the folder already exists') END FROM f";
+        + $"SELECT CASE WHEN count(*) <> 1 THEN refuse('MC003', '{FolderExists}') END FROM f";
 
     private const string Rename =
         "WITH r AS (UPDATE folder f SET name = u.name FROM (SELECT unnest($1::bigint[]) AS mailbox, "

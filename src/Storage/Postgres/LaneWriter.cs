@@ -22,10 +22,18 @@ internal sealed class LaneWriter(
     int lane, CommitBatch batch, CommitConnection connection, WriterDependencies dependencies) : IAsyncDisposable
 {
     private const int AttemptsMax = 4;
+
+    /// <summary>Each write batch that does not fit rebuilds the transaction, so it is closed after this many.</summary>
+    private const int MisfitsMax = 32;
+
+    /// <summary>How often new write batches join postponed ones before the writer turns to its other work.</summary>
+    private const int RefillsMax = 8;
+
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
 
     private readonly List<CommitEntry> _taken = [];
     private readonly List<CommitUnit> _units = [];
+    private readonly PostponedWrites _postponed = new();
     private string? _fault;
     private bool _isUnavailable;
     private bool _isOutOfSpace;
@@ -85,9 +93,18 @@ internal sealed class LaneWriter(
                 lane, dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken, out var claimed);
             if (hasWritten)
             {
-                await WriteTakenAsync(isRetry: false).ConfigureAwait(false);
-                queue.Release(claimed, _taken.Count);
-                _taken.Clear();
+                var count = _taken.Count;
+                for (var refills = 0; await WriteTakenAsync(isRetry: false).ConfigureAwait(false); refills++)
+                {
+                    if (refills < RefillsMax)
+                    {
+                        queue.TakeMore(
+                            dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken,
+                            ref claimed);
+                    }
+                }
+
+                queue.Release(claimed, count);
             }
 
             hasWritten |= Blocked.Count > 0 && await RetryBlockedAsync().ConfigureAwait(false);
@@ -123,8 +140,11 @@ internal sealed class LaneWriter(
         var locked = await connection.FindLockedAsync(due).ConfigureAwait(false);
         _taken.AddRange(Blocked.Narrow(Blocked.Keep(due, locked.Contains))
             .Select(static unit => new CommitEntry(unit, Lanes: 0, unit.Weight)));
-        await WriteTakenAsync(isRetry: true).ConfigureAwait(false);
-        _taken.Clear();
+        while (_taken.Count > 0)
+        {
+            _ = await WriteTakenAsync(isRetry: true).ConfigureAwait(false);
+        }
+
         if (Blocked.EndRetry(dependencies.Queue.IsClosed) is [_, ..] overdue)
         {
             StorageLog.LockedTooLong(dependencies.Log, overdue.Count);
@@ -149,50 +169,66 @@ internal sealed class LaneWriter(
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
-    /// <summary>Commits the dequeued write batches in order, with as many in each transaction as it can hold.</summary>
-    private async Task WriteTakenAsync(bool isRetry)
+    /// <summary>
+    /// Commits as many of the dequeued write batches as one transaction can hold. Returns true if some are left.
+    /// </summary>
+    private async Task<bool> WriteTakenAsync(bool isRetry)
     {
-        var at = 0;
-        while (at < _taken.Count)
+        var (octets, left, misfits) = (0L, 0, 0);
+        _units.Clear();
+        batch.Clear();
+        for (var at = 0; at < _taken.Count; at++)
         {
-            var from = at;
-            var octets = 0L;
-            _units.Clear();
-            batch.Clear();
-            for (; at < _taken.Count; at++)
+            var entry = _taken[at];
+            var mayJoin = misfits < MisfitsMax && !_postponed.MustPrecede(entry.Unit);
+            if (mayJoin && TryPlace(entry.Unit))
             {
-                var unit = _taken[at].Unit;
-                if (unit.IsRefused)
-                {
-                    End(unit, CommitOutcome.Refused);
-                }
-                else if (batch.Add(unit) is { } reason)
-                {
-                    if (_units.Count > 0)
-                    {
-                        break;
-                    }
-
-                    Refuse(unit, reason);
-                }
-                else
-                {
-                    _units.Add(unit);
-                }
-
-                octets += _taken[at].Weight;
+                octets += entry.Weight;
+                continue;
             }
 
-            if (_units.Count > 0)
-            {
-                await WriteAsync([.. _units], isBuilt: true).ConfigureAwait(false);
-            }
-
-            if (!isRetry)
-            {
-                dependencies.Queue.Ended(octets, at - from);
-            }
+            misfits += mayJoin ? 1 : 0;
+            _postponed.Add(entry.Unit);
+            _taken[left++] = entry;
         }
+
+        var placed = _taken.Count - left;
+        _taken.RemoveRange(left, placed);
+        _postponed.Clear();
+        if (_units.Count > 0)
+        {
+            await WriteAsync([.. _units], isBuilt: true).ConfigureAwait(false);
+        }
+
+        if (!isRetry)
+        {
+            dependencies.Queue.Ended(octets, placed);
+        }
+
+        return left > 0;
+    }
+
+    /// <summary>Adds a write batch to the transaction or refuses it. Returns false if it needs a later one.</summary>
+    private bool TryPlace(CommitUnit unit)
+    {
+        if (unit.IsRefused)
+        {
+            End(unit, CommitOutcome.Refused);
+        }
+        else if (batch.Add(unit) is not { } reason)
+        {
+            _units.Add(unit);
+        }
+        else if (_units.Count > 0)
+        {
+            return false;
+        }
+        else
+        {
+            Refuse(unit, reason);
+        }
+
+        return true;
     }
 
     /// <summary>
@@ -413,9 +449,9 @@ internal sealed class LaneWriter(
 
         if (units.Count > 1)
         {
-            var half = units.Count / 2;
-            await WriteAsync([.. units.Take(half)]).ConfigureAwait(false);
-            await WriteAsync([.. units.Skip(half)]).ConfigureAwait(false);
+            var (first, second) = PostponedWrites.Split(units, reason);
+            await WriteAsync(first).ConfigureAwait(false);
+            await WriteAsync(second).ConfigureAwait(false);
         }
     }
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -37,6 +38,30 @@ public sealed class PostgresBlockedWriteTests() : StoreSuite(new PostgresEngine(
         await blocked[^1];
         Assert.Equal(3, (await Store.NumbersAsync(alice)).Length);
         await AssertCommittedAsync(blocked);
+    }
+
+    [Fact]
+    public async Task Two_changes_to_each_of_many_mailboxes_take_two_commits_and_keep_their_order()
+    {
+        List<MailboxId> mailboxes = [];
+        for (var user = 0; user < 6; user++)
+        {
+            mailboxes.Add(await Store.AddUserAsync($"user{user}"));
+        }
+
+        var gate = new CommitUnit(2);
+        gate.Contribute(Store.Committer, null);
+        Task<CommitOutcome>[] writes =
+        [
+            .. mailboxes.SelectMany(mailbox => Enumerable.Range(1, 2).Select(
+                number => DeliverAsync(mailbox, number, new StoreOperation.Subscribe(mailbox, $"f{number}", true)))),
+        ];
+        gate.Contribute(Store.Committer, null);
+        await AssertCommittedAsync(writes);
+
+        await using var source = PostgresServer.SourceOf(await Postgres.ConnectionAsync());
+        await using var commits = source.CreateCommand("SELECT count(DISTINCT xmin::text) FROM message");
+        Assert.Equal(2L, await commits.ExecuteScalarAsync(TestContext.Current.CancellationToken));
     }
 
     [Fact]

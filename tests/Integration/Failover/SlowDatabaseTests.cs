@@ -44,7 +44,10 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IDisposable
         AssertNoCommandFailed(await load);
         Assert.DoesNotContain("leaving.test", cluster.Admin(3, "domain", "list"), StringComparison.Ordinal);
         Assert.Equal((long)Nodes, cluster.Execute("SELECT max(incarnation) FROM node"));
-        Assert.All(Enumerable.Range(1, Nodes), node => Assert.DoesNotMatch("\"event\":300[346],", cluster[node].Log));
+
+        // These events report a late lease, and a command that failed because of the store.
+        Assert.All(
+            Enumerable.Range(1, Nodes), node => Assert.DoesNotMatch("\"event\":(300[346]|1006),", cluster[node].Log));
     }
 
     public void Dispose()
@@ -71,11 +74,10 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IDisposable
         Assert.All(end.RootElement.GetProperty("clients").EnumerateArray(), client => Assert.True(
             client.GetProperty("done").GetInt32() >= 10 && client.GetProperty("left").GetInt32() == 0));
 
-        // MaxCommitDelay may defer new gateway clients.
-        Assert.All(end.RootElement.GetProperty("reasons").EnumerateArray(), failure => Assert.Equal(
-            "gateway greeting 421",
-            $"{failure.GetProperty("client")} {failure.GetProperty("stage")} {failure.GetProperty("reason")}",
-            ignoreCase: true));
+        // MaxCommitDelay may defer new gateway clients, and RETR fails if another session has deleted the message.
+        Assert.All(end.RootElement.GetProperty("reasons").EnumerateArray(), failure => Assert.Matches(
+            "^(gateway GREETING 421|pop3 RETR -ERR)$",
+            $"{failure.GetProperty("client")} {failure.GetProperty("stage")} {failure.GetProperty("reason")}"));
     }
 
     /// <summary>Restores the default limits, except shedding for lack of CPU, which other tests can cause.</summary>

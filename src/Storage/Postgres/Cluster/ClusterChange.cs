@@ -11,9 +11,14 @@ internal readonly struct ClusterChange(NpgsqlConnection connection, Cancellation
     /// Takes the locks in one round trip. They are separate statements so that the second one's snapshot is taken after
     /// the node lock is granted.
     /// </summary>
-    public async ValueTask BeginAsync(NodeId? locked)
+    public async ValueTask BeginAsync(NodeId? locked, bool isSynchronous)
     {
         await using var batch = new NpgsqlBatch(connection);
+        if (!isSynchronous)
+        {
+            batch.BatchCommands.Add(new(ClusterSql.CommitAtOnce));
+        }
+
         if (locked is { } node)
         {
             batch.BatchCommands.Add(new(ClusterSql.LockNode) { Parameters = { new() { Value = node.Value } } });

@@ -12,6 +12,15 @@ internal static class ClusterSql
 
     public const string Notify = $"SELECT pg_notify('{Channel}', '')";
 
+    /// <summary>
+    /// A change of a running node's row must not keep its lock through a slow commit. The node's next renewal would
+    /// wait for that commit and then for its own, which together can outlast the lease.
+    /// </summary>
+    public const string CommitAtOnce = "SET LOCAL synchronous_commit = off";
+
+    /// <summary>A durable write, which makes the session's earlier commits durable too.</summary>
+    public const string Flush = "UPDATE cluster_version SET version = version";
+
     public const string Rejoin =
         "UPDATE node SET name = $1, incarnation = nextval('incarnation'), address = $2, state = 0, "
         + "lease_until = clock_timestamp() + $3, version = $4, wire_version = $5, unreached = '{}' "

@@ -197,7 +197,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         return ChangeAsync(
             async change => await change.RunAsync(ClusterSql.Report, values).ConfigureAwait(false) > 0,
             static isWritten => isWritten,
-            cancellationToken);
+            cancellationToken,
+            durability: Durability.None);
     }
 
     public async ValueTask DisposeAsync()
@@ -358,14 +359,15 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
                 return isChanged || await transaction.AskAsync(ask, values).ConfigureAwait(false);
             },
             _ => isChanged,
-            cancellationToken);
+            cancellationToken,
+            durability: Durability.AfterCommit);
     }
 
     /// <param name="isChange">Says whether anything changed. If not, the transaction is rolled back silently.</param>
     /// <param name="locked">A node whose running commits must finish first.</param>
     private async Task<T> ChangeAsync<T>(
         Func<ClusterChange, ValueTask<T>> change, Func<T, bool> isChange, CancellationToken cancellationToken,
-        NodeId? locked = null)
+        NodeId? locked = null, Durability durability = Durability.AtCommit)
     {
         try
         {
@@ -374,12 +376,16 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             await using var transaction = await connection.BeginTransactionAsync(
                 IsolationLevel.ReadCommitted, cancellationToken).ConfigureAwait(false);
             var statements = new ClusterChange(connection, cancellationToken);
-            await statements.BeginAsync(locked).ConfigureAwait(false);
+            await statements.BeginAsync(locked, durability == Durability.AtCommit).ConfigureAwait(false);
             var answer = await change(statements).ConfigureAwait(false);
             if (isChange(answer))
             {
                 _ = await statements.RunAsync(ClusterSql.Notify).ConfigureAwait(false);
                 await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+                if (durability == Durability.AfterCommit)
+                {
+                    _ = await statements.RunAsync(ClusterSql.Flush).ConfigureAwait(false);
+                }
             }
             else
             {
@@ -392,6 +398,18 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         {
             throw PostgresErrors.Unavailable(thrown);
         }
+    }
+
+    /// <summary>When a change becomes durable. See <see cref="ClusterSql.CommitAtOnce"/>.</summary>
+    private enum Durability
+    {
+        AtCommit,
+
+        /// <summary>After its locks are released, and before the call returns.</summary>
+        AfterCommit,
+
+        /// <summary>The call does not wait, because the node repeats a change that the table does not show.</summary>
+        None,
     }
 
     private sealed record Known(long Version, ImmutableArray<ShardRow> Shards)
