@@ -73,21 +73,23 @@ internal sealed class EntityRelay
         where TReply : notnull
     {
         var (since, seen) = (Time.GetTimestamp(), Owners.Find(to.Shard));
+        var step = deadline;
 
-        // A repeated write needs as much time for its commit as the first attempt had.
-        var step = deadline > _options.Extension ? deadline : _options.Extension;
+        // This owner may have handled a request that it must not get twice.
+        ShardHome? asked = null;
         for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
             var hint = Owners.Find(to.Shard);
-            if (hint.Kind == HomeKind.Unknown && !Owners.IsRenewalLate)
+            if ((hint.Kind == HomeKind.Unknown && !Owners.IsRenewalLate) || (hint == asked && IsReachable(hint)))
             {
-                throw new AskFailedException(AskFailure.NotHere);
+                throw new AskFailedException(hint == asked ? AskFailure.Interrupted : AskFailure.NotHere);
             }
 
             try
             {
-                if (RegionFor(hint) is not null)
+                if (IsReachable(hint))
                 {
+                    left = IsSentOnce(hint) ? HandOffs.Timeout - Time.GetElapsedTime(since) : left;
                     return await AskOnceAsync<TReply>(
                         to, message, left, isRepeatable || write is not null || message is IResetByMove, write?.Key);
                 }
@@ -100,6 +102,7 @@ internal sealed class EntityRelay
                     throw;
                 }
 
+                asked = failure.Why != AskFailure.NotHere && IsSentOnce(hint) ? hint : asked;
                 ClusterAskLog.GoesOn(Log, to.Shard, failure.Why);
                 if (failure.Why == AskFailure.DeadlinePassed)
                 {
@@ -116,22 +119,14 @@ internal sealed class EntityRelay
 
         throw new AskFailedException(AskFailure.DeadlinePassed);
 
+        bool IsSentOnce(ShardHome at) => at.Kind != HomeKind.Moving && HandOffs.IsSentOnce(message, to.Shard, seen);
+
         bool MayRepeat(AskFailure why) => why == AskFailure.NotHere
             || (why is AskFailure.Interrupted or AskFailure.DeadlinePassed
                 && (isRepeatable || write is { IsKeyChecked: true }
                     || (message is IResetByMove && HandOffs.MayWait(message, to.Shard, seen))));
 
-        TimeSpan TimeLeft()
-        {
-            var elapsed = Time.GetElapsedTime(since);
-            if (elapsed >= deadline && elapsed + _options.Extension <= HandOffs.Timeout
-                && HandOffs.MayWait(message, to.Shard, seen))
-            {
-                deadline = elapsed + step < HandOffs.Timeout ? elapsed + step : HandOffs.Timeout;
-            }
-
-            return deadline - elapsed;
-        }
+        TimeSpan TimeLeft() => HandOffs.TimeLeft(message, to.Shard, seen, since, step, ref deadline);
     }
 
     /// <summary>Sends a request to an entity before it returns its task, and does not repeat it.</summary>
@@ -294,6 +289,8 @@ internal sealed class EntityRelay
         HomeKind.Moving when Transport.ReachesAllMembers => Transport.Region,
         _ => null,
     };
+
+    private bool IsReachable(ShardHome hint) => RegionFor(hint) is not null;
 
     private void Send(NodeEnvelope envelope)
     {

@@ -4,8 +4,8 @@ using MailCluster.Shared.Cluster;
 namespace MailCluster.Actors.Cluster;
 
 /// <summary>
-/// A request whose effect a move of its shard discards. It is repeated after a lost reply, which nearly always means a
-/// move or a takeover.
+/// A request whose effect a move of its shard discards. After a lost reply, it is repeated only during a hand-off or
+/// at a new owner.
 /// </summary>
 internal interface IResetByMove;
 
@@ -46,11 +46,35 @@ internal sealed class HandOffs(EntityRelay relay, RelayOptions options)
     public bool MayWait(object request, ShardId shard, ShardHome seen) => request switch
     {
         IOptionalRequest => false,
-        ILimitRequest { HasFallback: true } => IsHealthy
-            && (seen.Kind == HomeKind.Moving || relay.Owners.Find(shard) != seen
-                || relay.Owners.Nodes.Any(static node => node.State == NodeState.Draining)),
+        ILimitRequest { HasFallback: true } => MayDelay(shard, seen),
         _ => IsMember,
     };
+
+    /// <summary>Returns the time until the deadline, and first extends one that has passed if it may.</summary>
+    /// <param name="step">The first deadline. A repeated write needs as much time for its commit.</param>
+    public TimeSpan TimeLeft(
+        object request, ShardId shard, ShardHome seen, long since, TimeSpan step, ref TimeSpan deadline)
+    {
+        var elapsed = relay.Time.GetElapsedTime(since);
+        if (elapsed >= deadline && elapsed + options.Extension <= Timeout && MayWait(request, shard, seen))
+        {
+            var extended = elapsed + (step > options.Extension ? step : options.Extension);
+            deadline = extended < Timeout ? extended : Timeout;
+        }
+
+        return deadline - elapsed;
+    }
+
+    /// <summary>Returns whether a hand-off may be the reason why a request to this shard has no reply.</summary>
+    /// <param name="seen">Where the shard was when the request began to wait.</param>
+    public bool MayDelay(ShardId shard, ShardHome seen) =>
+        (seen.Kind == HomeKind.Moving || relay.Owners.Find(shard) != seen
+            || relay.Owners.Nodes.Any(static node => node.State == NodeState.Draining))
+        && IsHealthy;
+
+    /// <summary>True if the request may wait, but must not reach the shard's present owner twice.</summary>
+    public bool IsSentOnce(object request, ShardId shard, ShardHome seen) =>
+        request is IResetByMove && !MayDelay(shard, seen) && MayWait(request, shard, seen);
 
     /// <summary>
     /// Akka can drop a request silently during a hand-off. A repeatable request is therefore interrupted if it still

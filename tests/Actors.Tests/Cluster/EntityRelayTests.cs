@@ -304,6 +304,21 @@ public sealed class EntityRelayTests
     }
 
     [Fact]
+    public void A_rate_check_that_gets_no_reply_from_a_live_owner_is_sent_once()
+    {
+        var (id, incarnation) = _two.Homes.Self;
+        _one.Homes.Nodes = [new(id, "two", incarnation, "", NodeState.Up, Deadline, "", 4)];
+        _one.Homes.Here(Alice, 1);
+        var received = 0;
+        _one.Relay.Handle<SourceProtocol.Take>((_, _) => received++);
+
+        _scheduler.Run(() => Assert.ThrowsAsync<AskFailedException>(() => _one.Relay.AskAsync<RateVerdict>(
+            EntityAddress.Of(ShardId.Of(Alice)), new SourceProtocol.Take("gateway", 1), Deadline, false).AsTask()));
+
+        Assert.Equal((1, TimeSpan.FromSeconds(1 + 55)), (received, _scheduler.Time.Now));
+    }
+
+    [Fact]
     public void A_request_waits_for_a_late_renewal_of_the_lease()
     {
         _one.Homes.Here(Alice, 1);
