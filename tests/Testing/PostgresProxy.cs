@@ -158,19 +158,26 @@ public sealed partial class PostgresProxy : IDisposable
         private volatile RoundTrip? _trip;
         private volatile bool _isInTransaction;
         private volatile bool _hasWritten;
+
+        // The server may answer a leading BEGIN while the rest of a long request is still arriving.
+        private bool _isInRequest;
         private bool _isReady;
         private TimeSpan _commitDelay;
 
         public Task<Task> RunAsync()
         {
             _ = ReadAnswersAsync();
-            return Task.WhenAny(
-                PumpAsync(client, InspectRequest, bytes => server.WriteAsync(bytes)), SendAnswersAsync());
+            return Task.WhenAny(SendAnswersAsync(), PumpAsync(client, InspectRequest, (bytes, hasMore) =>
+            {
+                _isInRequest |= hasMore;
+                return server.WriteAsync(bytes);
+            }));
         }
 
         /// <summary>Inspects each message and forwards whole messages, until either side disconnects.</summary>
         private static async Task PumpAsync(
-            NetworkStream from, Action<char, ReadOnlySpan<byte>> inspect, Func<ReadOnlyMemory<byte>, ValueTask> forward)
+            NetworkStream from, Action<char, ReadOnlySpan<byte>> inspect,
+            Func<ReadOnlyMemory<byte>, bool, ValueTask> forward)
         {
             var (buffer, filled) = (new byte[BufferBytes], 0);
             try
@@ -189,7 +196,7 @@ public sealed partial class PostgresProxy : IDisposable
 
                     if (whole > 0)
                     {
-                        await forward(buffer.AsMemory(0, whole));
+                        await forward(buffer.AsMemory(0, whole), whole < filled);
                         buffer.AsSpan(whole..filled).CopyTo(buffer);
                         filled -= whole;
                     }
@@ -212,12 +219,13 @@ public sealed partial class PostgresProxy : IDisposable
 
         private void InspectRequest(char kind, ReadOnlySpan<byte> body)
         {
-            if (_trip is not { IsAnswered: false })
+            if (_trip is null || (_trip.IsAnswered && !_isInRequest))
             {
                 _trip = new RoundTrip(_isInTransaction ? _trip?.Opening : null);
                 Volatile.Read(ref proxy._recording)?.Enqueue(_trip);
             }
 
+            _isInRequest = kind is 'P' or 'B' or 'D' or 'E' or 'C';
             if (kind == 'P')
             {
                 _prepared[FirstText(body)] = SecondText(body);
@@ -245,7 +253,7 @@ public sealed partial class PostgresProxy : IDisposable
 
         private async Task ReadAnswersAsync()
         {
-            await PumpAsync(server, InspectAnswer, bytes =>
+            await PumpAsync(server, InspectAnswer, (bytes, _) =>
             {
                 var due = Task.Delay(proxy.Delay + _commitDelay, TimeProvider.System);
                 var answer = (due, _isReady ? _trip : null, bytes.ToArray());

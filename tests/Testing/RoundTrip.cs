@@ -40,5 +40,5 @@ public sealed class RoundTrip
 
     internal void Add(string statement) => _statements.Enqueue(statement);
 
-    internal void MarkAnswered() => Interlocked.CompareExchange(ref _answered, TimeProvider.System.GetTimestamp(), 0);
+    internal void MarkAnswered() => Volatile.Write(ref _answered, TimeProvider.System.GetTimestamp());
 }

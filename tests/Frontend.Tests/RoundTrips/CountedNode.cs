@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Sending;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -104,6 +105,8 @@ public sealed partial class CountedNode : IAsyncLifetime
 
     public async Task AssertAtMostAsync(int budget, Func<Task> work)
     {
+        // The host's sending rules are read once after each change of limits, also by the timers of the queue.
+        await Service<SendingPolicy>().GetAsync(default);
         RoundTrip[] trips = [.. (await _proxy!.RecordAsync(work)).Where(trip => !IsBackground(trip.Opening))];
         Assert.True(trips.Length > 0 && trips.Length <= budget, $"{trips.Length} round trips:\n"
             + string.Join('\n', trips.Take(30).Select(trip => string.Concat(SubjectOf(trip).Take(200)))));

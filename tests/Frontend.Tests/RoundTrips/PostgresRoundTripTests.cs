@@ -1,6 +1,5 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge;
 using MailCluster.Shared;
@@ -92,9 +91,6 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
     {
         var (domain, far) = (await node.AddDomainAsync(), node.Remote.Node.Store.Directory);
         var mailbox = (await far.FindAccountAsync("u0", "far.test", Token))!.Id.Mailbox;
-
-        // The host's rules are read once after each change of limits, which other tests make.
-        await node.Service<SendingPolicy>().GetAsync(default);
         await node.AssertAtMostAsync(6, async () =>
         {
             await node.SubmitAsync($"u0@{domain}", "u0@far.test");
