@@ -188,9 +188,9 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         var from = Volatile.Read(ref _source);
         try
         {
-            var loan = new Loan(this, from, await (Volatile.Read(ref _open) == 0
-                ? from.OpenAsync(CancellationToken.None)
-                : from.OpenNewAsync(CancellationToken.None)).ConfigureAwait(false));
+            var loan = new Loan(this, from, Volatile.Read(ref _open) == 0
+                ? await from.OpenAsync(CancellationToken.None).ConfigureAwait(false)
+                : await from.OpenNewAsync(CancellationToken.None).ConfigureAwait(false));
             Change(() =>
             {
                 (_opening, _open, _isRefused) = (_opening - 1, _open + 1, false);

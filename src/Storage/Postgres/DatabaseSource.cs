@@ -68,7 +68,7 @@ internal sealed class DatabaseSource(
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
-            await (spare?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            await (spare?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             return null;
         }
     }

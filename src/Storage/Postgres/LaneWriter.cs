@@ -236,7 +236,7 @@ internal sealed class LaneWriter(
     /// work.
     /// </summary>
     /// <param name="isBuilt">True if the write batches have already been added to the transaction.</param>
-    private async Task WriteAsync(IReadOnlyList<CommitUnit> units, bool isBuilt = false)
+    private async Task WriteAsync(List<CommitUnit> units, bool isBuilt = false)
     {
         var free = Blocked.KeepFollowers(units);
         if (free.Count == 0 && units.Count > 0)

@@ -356,8 +356,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
 
         static long[] IdsOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.User!.Id)];
 
-        ValueTask<List<int>> RunAsync(string sql, Func<SyncStep, object?[]> more) =>
-            session.RunEachAsync(sql, batch.Select(step => (object?[])[step.User!.Id, domain, .. more(step)]));
+        Task<List<int>> RunAsync(string sql, Func<SyncStep, object?[]> more) =>
+            session.RunEachAsync(sql, batch.Select(step => (object?[])[step.User!.Id, domain, .. more(step)])).AsTask();
     }
 
     private async ValueTask<List<SyncStep>> WriteAsync(ISqlSession session, DomainRecord domain, List<SyncStep> batch)

@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Renames;
-using MailCluster.Storage.Stores;
 using MailCluster.Testing;
 using Npgsql;
 using Xunit;
