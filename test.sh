@@ -158,13 +158,14 @@ tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 background=() simulation=$(selected Simulation)
 if contains seeds "${suites[@]}"; then background=("$(selected Simulation seeds)") simulation=; fi
 
-# "alone" are the classes of the joined groups that run one at a time, so they start first. "parallel" are the others.
+# "alone" are the classes of the joined groups that need the machine lock, and "parallel" are the others.
+# Frontend.Tests and "upgrades" need that lock briefly too, so they start when "alone" has probably ended.
 # "packages" comes early, because it builds a checkout, and the compiler server exits after ten idle minutes.
 JOINED_GROUPS=$(selected quick "${joined_groups[@]}")
 export JOINED_GROUPS
-read -ra queue <<<"${JOINED_GROUPS:+alone} $(selected Frontend.Tests packages Actors.Tests | tr + ' ') \
-  ${JOINED_GROUPS:+parallel} $simulation $(selected object-store kubernetes Shared.Tests fuzz Shared.Fuzz upgrades \
-  Deployment ActorKit.Tests Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
+read -ra queue <<<"${JOINED_GROUPS:+alone} $(selected packages) ${JOINED_GROUPS:+parallel} \
+  $(selected Actors.Tests Frontend.Tests upgrades | tr + ' ') $simulation $(selected object-store kubernetes Shared.Tests \
+  fuzz Shared.Fuzz Deployment ActorKit.Tests Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
 read -ra last <<<"$(selected load)"
 runs=("${background[@]}" "${queue[@]}" "${last[@]}")
 for name in "${runs[@]}"; do

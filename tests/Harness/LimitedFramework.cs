@@ -6,12 +6,14 @@ namespace MailCluster.Harness;
 
 /// <summary>
 /// Extends xunit with a <see cref="TimeLimit"/> for every test and class fixture, a <see cref="MachineLock"/> for the
-/// collections that disable parallelization, and progress lines.
+/// collection named Alone, and progress lines.
 /// </summary>
 public sealed class LimitedFramework : XunitTestFramework
 {
     protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly) =>
         new Executor(new XunitTestAssembly(assembly, version: assembly.GetName().Version));
+
+    private static bool IsAlone(IXunitTestCollection collection) => collection.CollectionDefinition?.Name == "Alone";
 
     private sealed class Executor(IXunitTestAssembly assembly) : XunitTestFrameworkExecutor(assembly)
     {
@@ -22,7 +24,7 @@ public sealed class LimitedFramework : XunitTestFramework
             // ./test.sh runs the two parts of tests/Integration in a process each.
             var part = Environment.GetEnvironmentVariable("MAILCLUSTER_PART");
             IXunitTestCase[] selected = [.. testCases.Where(
-                test => part is null || test.TestCollection.DisableParallelization == (part == "alone"))];
+                test => part is null || IsAlone(test.TestCollection) == (part == "alone"))];
             var threads = executionOptions.MaxParallelThreads() ?? TestAssembly.CollectionBehavior?.MaxParallelThreads;
             using var slots = new SemaphoreSlim(threads > 0 ? threads.Value : Environment.ProcessorCount);
             using var progress = new ProgressLines(selected.Length);
@@ -67,8 +69,8 @@ public sealed class LimitedFramework : XunitTestFramework
             XunitTestCollectionRunnerContext ctxt, IXunitTestClass? testClass,
             IReadOnlyCollection<IXunitTestCase> testCases)
         {
-            progress.IsWaiting = ctxt.TestCollection.DisableParallelization;
-            using var alone = ctxt.TestCollection.DisableParallelization
+            progress.IsWaiting = IsAlone(ctxt.TestCollection);
+            using var alone = IsAlone(ctxt.TestCollection)
                 ? await MachineLock.TakeAsync("alone", ctxt.CancellationTokenSource.Token)
                 : null;
             progress.IsWaiting = false;

@@ -9,7 +9,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Moves a tenant from a cluster to another server with the commands of docs/moving.md, under load.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "imports")]
 public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDisposable
 {

@@ -15,7 +15,7 @@ namespace MailCluster.Integration;
 /// query the public DNS. They run alone, because rspamd compiles its patterns at each start, which is slow on a busy
 /// machine.
 /// </summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "filters")]
 public sealed class FilterServerTests : IDisposable
 {

@@ -9,7 +9,7 @@ namespace MailCluster.Integration;
 /// Follows docs/getting-started.md from its first step, with what ./package.sh has built. It installs into a
 /// copy-on-write view of this machine, where the node runs as its own user on the standard ports.
 /// </summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "packages")]
 public sealed class GettingStartedPackageTests
 {

@@ -10,7 +10,7 @@ namespace MailCluster.Integration;
 /// Tests each package that ./package.sh builds, in an empty directory away from the checkout. The program must start
 /// there, accept a message and serve it.
 /// </summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "packages")]
 public sealed partial class PackageTests
 {

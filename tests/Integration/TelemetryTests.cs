@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Tests what an OpenTelemetry collector receives for a message that involves two nodes.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "cluster")]
 public sealed class TelemetryTests
 {

@@ -6,7 +6,7 @@ using Xunit;
 namespace MailCluster.Integration;
 
 /// <summary>Runs testssl.sh against the TLS ports with a realistic certificate. No finding may be above LOW.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "tls")]
 public sealed class TlsAuditTests(ITestOutputHelper output)
 {

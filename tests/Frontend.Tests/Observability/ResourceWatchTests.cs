@@ -200,7 +200,7 @@ public sealed class ResourceWatchTests : IDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task A_node_that_sheds_connections_stays_ready_and_reports_it()
     {
-        await using var node = new RunningNode();
+        await using var node = new RunningNode { Settings = { ["BackPressure:MaxTurnDelay"] = "00:00:00.05" } };
         await node.InitializeAsync();
         using var client = new HttpClient { BaseAddress = node.Url };
         var gate = node.Node.Services.GetRequiredService<OverloadGate>();

@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration.Directories;
 
 [Trait("Group", "directories")]
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class DirectoryClusterTests
 {
     [Fact]

@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Integration.Objects;
 
 /// <summary>Moves the mail that the real program of 0.7.0 has stored to an S3 server and back, under load.</summary>
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 [Trait("Group", "upgrades")]
 public sealed class ObjectMigrationTests
 {

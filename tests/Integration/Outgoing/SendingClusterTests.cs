@@ -7,7 +7,7 @@ namespace MailCluster.Integration.Outgoing;
 
 /// <summary>Tests pools and limits on two nodes. Node N can send only from 127.0.N.0/24.</summary>
 [Trait("Group", "sending")]
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class SendingClusterTests : IDisposable
 {
     private const int Domains = 12;

@@ -13,7 +13,7 @@ namespace MailCluster.Integration.Policy;
 
 public sealed class SingleNodePolicyTests(SingleNodeSite site) : PolicySuite(site), IClassFixture<SingleNodeSite>;
 
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class ClusterPolicyTests(ClusterSite site) : PolicySuite(site), IClassFixture<ClusterSite>;
 
 /// <summary>Tests DNS lists, greylisting, sender lists, the quarantine and relay domains on both engines.</summary>

@@ -399,6 +399,6 @@ public abstract partial class SharedFolderScenarios(SharingHost host) : IDisposa
 
 public sealed class SharedFolderTests(SharingNode host) : SharedFolderScenarios(host), IClassFixture<SharingNode>;
 
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class SharedFolderClusterTests(SharingCluster host)
     : SharedFolderScenarios(host), IClassFixture<SharingCluster>;

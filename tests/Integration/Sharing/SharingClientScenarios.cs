@@ -87,6 +87,6 @@ public abstract class SharingClientScenarios(SharingHost host)
 
 public sealed class SharingClientTests(SharingNode host) : SharingClientScenarios(host), IClassFixture<SharingNode>;
 
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class SharingClientClusterTests(SharingCluster host)
     : SharingClientScenarios(host), IClassFixture<SharingCluster>;

@@ -4,7 +4,7 @@ using Xunit;
 namespace MailCluster.Integration.Support;
 
 /// <summary>
-/// One cluster for the tests that neither stop nor reconfigure a node. Its collection runs like <see cref="Alone"/>.
+/// One cluster for the tests that neither stop nor reconfigure a node. Its collection runs like <see cref="Serial"/>.
 /// </summary>
 [CollectionDefinition(nameof(SharedCluster), DisableParallelization = true)]
 public sealed class SharedCluster : ICollectionFixture<SharedCluster>, IDisposable

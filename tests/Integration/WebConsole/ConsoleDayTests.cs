@@ -5,7 +5,7 @@ using Xunit;
 namespace MailCluster.Integration.WebConsole;
 
 [Trait("Group", "console")]
-[Collection(nameof(Alone))]
+[Collection(nameof(Serial))]
 public sealed class ConsoleDayTests
 {
     [Fact]
