@@ -256,14 +256,14 @@ internal sealed class MailboxLedger(
                 return false;
             }
 
-            if (decision.Reply.Outcome != ChangeOutcome.Conflict || !state.IsAnyLeaving)
+            if (decision.Reply.Outcome != ChangeOutcome.Conflict || _pending.IsEmpty)
             {
                 asker.Answer(new MailboxProtocol.Changed(decision.Reply));
                 return true;
             }
 
-            // The caller cannot see a removal before its commit and would repeat the same request. An empty write batch
-            // delays the reply until then.
+            // The caller reads the store, so it may not see a pending removal yet, or already see a pending message or
+            // folder. It would use up its attempts during one slow commit. An empty write batch delays the reply.
             decision = decision with { Operations = [] };
         }
 

@@ -119,6 +119,32 @@ public sealed class MailboxActorTests
         });
     }
 
+    /// <summary>A session can find a message in the database before the commit's reply reaches the owner.</summary>
+    [Fact]
+    public void The_removal_of_a_message_whose_commit_is_unanswered_succeeds_at_the_second_attempt()
+    {
+        using var run = new MailboxRun();
+        run.Scheduler.Run(async () =>
+        {
+            Assert.Empty((await run.OpenAsync(Alice))!.Messages);
+            run.Store.IsHeld = true;
+            var number = MessageNumber.After(default, run.Scheduler.Time.GetUtcNow());
+            var delivery = run.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromSeconds(0.5));
+            var first = ExpungeAsync(number);
+            await run.WaitAsync(TimeSpan.FromSeconds(0.5));
+            Assert.False(first.IsCompleted);
+
+            run.Store.Resume();
+            Assert.Equal(ChangeOutcome.Conflict, (await first).Outcome);
+            Assert.Equal(ChangeOutcome.Done, (await ExpungeAsync(number)).Outcome);
+            Assert.Equal(AcceptVerdict.Committed, await delivery);
+        });
+
+        Task<MailboxChanged> ExpungeAsync(MessageNumber number) => run.Region.ChangeAsync(
+            Alice, new MailboxChange.Remove(FolderId.Inbox, [number], 100), [], TimeSpan.FromSeconds(5)).AsTask();
+    }
+
     /// <summary>Otherwise EXPUNGE finds the message again and uses up its attempts during one commit.</summary>
     [Fact]
     public void A_second_expunge_reports_the_conflict_after_the_message_is_removed()
