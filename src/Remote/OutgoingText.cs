@@ -54,7 +54,7 @@ public abstract record OutgoingText
 public interface IOutgoingMail
 {
     /// <summary>Caches the signing keys of the sender's domain.</summary>
-    internal Task PrefetchAsync(string sender) => Task.CompletedTask;
+    Task PrefetchAsync(string sender) => Task.CompletedTask;
 
     ValueTask<OutgoingText> PrepareAsync(
         Transfer transfer, PeerAbilities abilities, CancellationToken cancellationToken);

@@ -102,5 +102,5 @@ public interface IRouteFinder
     bool HasOwnRoute(QueueKey queue) => false;
 
     /// <summary>Caches what <see cref="FindAsync"/> reads from the store.</summary>
-    internal Task PrefetchAsync(QueueKey queue) => Task.CompletedTask;
+    Task PrefetchAsync(QueueKey queue) => Task.CompletedTask;
 }

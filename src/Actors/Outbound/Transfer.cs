@@ -185,7 +185,7 @@ public interface IRemoteTransport
 
     /// <summary>Starts to read what a transfer will need from the store. The transfer reports any failure.</summary>
     /// <param name="sender">The envelope sender. It is empty if it is not known.</param>
-    internal void Prefetch(QueueKey queue, string sender)
+    void Prefetch(QueueKey queue, string sender)
     {
     }
 }

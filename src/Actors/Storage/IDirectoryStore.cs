@@ -148,7 +148,7 @@ public interface IDirectoryStore
     event Action<string> Changed;
 
     /// <summary>Like <see cref="Changed"/>, but names a <see cref="ChangeTopic"/> instead of all entries.</summary>
-    internal event Action<string> Noticed
+    event Action<string> Noticed
     {
         add => Changed += value;
         remove => Changed -= value;

@@ -25,7 +25,7 @@ public interface IFolderStore
 
     /// <summary>Finds a folder by name, and returns its current view too if that needs no other round trip.</summary>
     /// <param name="known">An earlier view of what is probably this folder. Only the changes are read then.</param>
-    internal async ValueTask<(MailboxFolders? Folders, FolderView? View)> FindWithViewAsync(
+    async ValueTask<(MailboxFolders? Folders, FolderView? View)> FindWithViewAsync(
         MailboxId mailbox, string name, FolderView? known) =>
         (await FindAsync(mailbox, name, CancellationToken.None), null);
 

@@ -11,7 +11,7 @@ internal sealed class CollectionDownload(ICollectionStore store, Collection coll
 {
     public bool IsAttachment { get; init; }
 
-    /// <summary>Whose share of the database is used. Public feeds use that of the host.</summary>
+    /// <summary>The tenant whose share of the database is used. Public feeds use the host's.</summary>
     public TenantId? Tenant { get; init; }
 
     /// <summary>Is called when the response has ended or failed.</summary>
