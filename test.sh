@@ -19,7 +19,7 @@
 #   --no-build          use what is already built; the analyzers do not run then
 #   --write-docs        rewrite the generated documents instead of comparing them
 #
-# A test fails if it takes longer than 300 seconds, or than MAILCLUSTER_TEST_LIMIT.
+# A test fails if it takes longer than 300 seconds (900 in the slow integration groups), or than MAILCLUSTER_TEST_LIMIT.
 # As root, missing mail clients and servers are installed, and a skipped test counts as failed.
 # Otherwise the command to install them is printed, and the tests that need them are skipped.
 set -uo pipefail
