@@ -89,7 +89,9 @@ selected() {
   done | paste -sd+
 }
 
-show_projects() { sed -u -e '/Restored \|Determining projects\|up-to-date for restore/d' -e 's/^ *\(.*\) -> .*/   \1/'; }
+show_projects() {
+  sed -u -e '/Restored \|Determining projects\|up-to-date for restore\|Skipping analyzers/d' -e 's/^ *\(.*\) -> .*/   \1/'
+}
 
 # Only the slow integration groups start the program often enough to gain from compiling it ahead of time.
 # The analyzers are part of the build, and count as one test.
