@@ -19,6 +19,7 @@ if [[ $suite == alone || $suite == parallel ]]; then
   export MAILCLUSTER_PART=$suite
 fi
 passed=0 failed=0 skipped=0
+export PATH=$PATH:/usr/sbin:/sbin # Debian gives them only to root, and they have tools such as smtp-source
 : >"$results.seconds"
 : >"$results.failures"
 

@@ -69,7 +69,9 @@ public sealed class Pop3LimitTests
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 };
         settings.Pop3["MaxConnectionsPerUser"] = 2;
-        settings.Pop3["AuthenticatedConnectionTimeout"] = "00:00:02";
+
+        // The first session must not time out before the third login, which takes seconds on a busy machine.
+        settings.Pop3["AuthenticatedConnectionTimeout"] = "00:00:10";
         using Node node = Node.Start(settings);
         Action<Dialogue>[] endings =
         [
