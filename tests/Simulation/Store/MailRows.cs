@@ -153,7 +153,11 @@ internal sealed class MailRows
                     : insert.ModSeq.Value <= (last?.ModSeq.Value ?? box.ModSeq) ? "MODSEQ given before"
                     : null;
             case StoreOperation.InsertBody body:
-                return _bodies.Contains(body.Body.Value) && !TakesBodiesAgain ? "body committed before" : null;
+                // A primary key also holds within a transaction. A message can be forwarded to a shard that then moves
+                // to the accepting node, whose spool commit shares a transaction with the delivery.
+                var isTaken = _bodies.Contains(body.Body.Value)
+                    || written.OfType<StoreOperation.InsertBody>().Any(earlier => earlier.Body == body.Body);
+                return isTaken && !TakesBodiesAgain ? "body committed before" : null;
             case StoreOperation.DeleteMessages delete:
                 // A transaction never removes a message that it adds, because no client has seen it yet.
                 var gone = written.OfType<StoreOperation.DeleteMessages>()
