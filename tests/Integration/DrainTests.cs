@@ -32,12 +32,14 @@ public sealed class DrainTests
             "each session has been told");
         Assert.StartsWith("421 4.3.2", answer, StringComparison.Ordinal);
         between.ExpectEnd();
+
+        // An idle session is closed after three seconds, and a first delivery can take longer on a busy machine.
+        reading.Ask("STAT", "+OK 0 0");
+        reading.Ask("QUIT", "+OK");
         inData.Send("body\r\n");
         inData.Ask(".", "250");
         inData.Ask("MAIL FROM:<sender@elsewhere.test>", "421 4.3.2");
         inData.ExpectEnd();
-        reading.Ask("STAT", "+OK 0 0");
-        reading.Ask("QUIT", "+OK");
         Assert.Equal(0, node.WaitForExit());
 
         using Node again = Node.Start(settings);
