@@ -9,30 +9,45 @@ import re
 import smtplib
 import socket
 import ssl
+import threading
 import time
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar
 
-from day_hosts import PORT_OFFSET, USERS, address, password
-from day_outside import CLIENT_NETWORK, NUMBER, REMOTE_DOMAINS, Outside
+from day_outside import NUMBER, REMOTE_DOMAINS, Outside
+from day_users import INBOUND, PHONE, POLL, SHARES, SUBMISSION, Visit, address, ip_address, password
+from rig.nodes import PORT_OFFSET
+from rig.system import CLIENT_NETWORK
 
-INBOUND, SUBMISSION, PHONE, POLL = "Inbound message", "Submitted message", "IMAP sync", "POP3 poll"
-SHARES = {INBOUND: 4, SUBMISSION: 1, PHONE: 3, POLL: 2}
-PHONE_USERS, POP3_USERS = range(1, 71), range(71, USERS + 1)
-STORED_MESSAGES, STORED_OCTETS_MAX = 100, 64 * 1024
+STORED_MESSAGES, STORED_BYTES_MAX = 3, 8 * 1024
 IDLE_SECONDS = 3
 TIMEOUT = 60
+ERRORS = (OSError, imaplib.IMAP4.error, poplib.error_proto)
+
+Item = TypeVar("Item")
+
+
+class Device(threading.local):
+    """The address and the previous TLS session of this thread's client. The mail libraries can pass neither."""
+
+    address = "127.0.0.1"
+    session: ssl.SSLSession | None = None
+
+    def connect(self, tls: ssl.SSLContext, port: int) -> ssl.SSLSocket:
+        connection = socket.create_connection(("127.0.0.1", port), TIMEOUT, (self.address, 0))
+        return tls.wrap_socket(connection, session=self.session)
+
+
+device = Device()
 
 
 class Tls(ssl.SSLContext):
-    """One client's TLS settings. The mail libraries cannot pass a session, so this offers the previous one."""
-
-    session: ssl.SSLSession | None = None
+    session: ssl.SSLSession | None = None  # offered if the caller passes none
 
     def wrap_socket(self, sock: socket.socket, *arguments: Any, **options: Any) -> ssl.SSLSocket:
         # Otherwise the second of two small writes waits 40 ms for a delayed acknowledgement.
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        options["session"] = self.session
+        options.setdefault("session", self.session)
         return super().wrap_socket(sock, *arguments, **options)
 
 
@@ -48,7 +63,23 @@ def checked(reply: Any) -> list[Any]:
     return list(reply[1])
 
 
-class Phone(imaplib.IMAP4_SSL):
+def in_parallel(work: Callable[[Item], None], items: Iterable[Item]) -> None:
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        list(pool.map(work, items))
+
+
+TLS = new_tls()
+
+
+class Poller(poplib.POP3):
+    def _create_socket(self, timeout: float) -> socket.socket:
+        return device.connect(TLS, self.port)
+
+
+class Phone(imaplib.IMAP4):
+    def _create_socket(self, timeout: float) -> socket.socket:
+        return device.connect(TLS, self.port)
+
     def idle_for(self, seconds: float) -> None:
         self.send(b"idle IDLE\r\n")
         time.sleep(seconds)
@@ -59,94 +90,84 @@ class Phone(imaplib.IMAP4_SSL):
 
 
 class Clients:
-    def __init__(self, outside: Outside, nodes: int) -> None:
-        self.outside, self.nodes = outside, nodes
+    def __init__(self, outside: Outside) -> None:
+        self.outside = outside
         self.random, self.numbers = random.Random(1), itertools.count(1)
         self.turns = {kind: itertools.count() for kind in SHARES}
-        self.smtp_tls = new_tls()
-        self.tls = {user: new_tls() for user in range(1, USERS + 1)}
-        self.last_uid = dict.fromkeys(PHONE_USERS, STORED_MESSAGES)
+        self.work = {INBOUND: self.inbound, SUBMISSION: self.submission, PHONE: self.phone, POLL: self.poll}
+        self.idle_seconds = 0
+        self.sessions: dict[int, ssl.SSLSession] = {}
+        self.last_uid: dict[int, int] = {}
         self.downloaded: dict[int, set[bytes]] = {}
         self.delivered: list[tuple[int, int]] = []
         self.submitted: list[int] = []
         self.resumed: list[bool] = []
         self.failures: list[str] = []
+        self.repeats = 0
 
-    def port(self, standard: int, number: int) -> int:
-        """Spreads the connections evenly over the nodes, as a load balancer would."""
-        return standard + number % self.nodes * PORT_OFFSET
+    def use_device_of(self, user: int) -> None:
+        device.address, device.session = ip_address(user), self.sessions.get(user)
 
-    def imap(self, user: int, number: int) -> Phone:
-        client = Phone("127.0.0.1", self.port(993, number), ssl_context=self.tls[user], timeout=TIMEOUT)
+    def imap(self, user: int, node: int) -> Phone:
+        self.use_device_of(user)
+        client = Phone("127.0.0.1", 993 + node * PORT_OFFSET)
         client.login(address(user), password(user))
         return client
 
     def keep_session(self, user: int, connection: Any) -> None:
         self.resumed.append(connection.session_reused)
-        self.tls[user].session = connection.session
+        self.sessions[user] = connection.session
 
-    def fill_mailboxes(self) -> None:
-        small = [each for each in self.outside.unsigned if len(each) < STORED_OCTETS_MAX]
-
-        def fill(user: int) -> None:
-            with self.imap(user, user) as client:
-                for content in random.Random(user).choices(small, k=STORED_MESSAGES):
-                    checked(client.append("INBOX", r"(\Seen)", "", content))
-
-        with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            list(pool.map(fill, range(1, USERS + 1)))
-
-    def smtp(self, port: int, number: int) -> smtplib.SMTP:
-        client = smtplib.SMTP("127.0.0.1", self.port(port, number), "client.sender.test", TIMEOUT,
-                              (f"{CLIENT_NETWORK}.{1 + number % 250}", 0))
-        client.starttls(context=self.smtp_tls)
+    def smtp(self, port: int, node: int, source: str) -> smtplib.SMTP:
+        client = smtplib.SMTP("127.0.0.1", port + node * PORT_OFFSET, "client.sender.test", TIMEOUT, (source, 0))
+        client.starttls(context=TLS)
         return client
 
-    def inbound(self, number: int, turn: int, done: Callable[[], None]) -> None:
-        message, user = self.outside.signed[turn % len(self.outside.signed)], random.Random(number).randint(1, USERS)
-        with self.smtp(25, number) as client:
-            client.sendmail(message.sender, address(user), b"X-Number: %d\r\n" % number + message.content)
+    def inbound(self, visit: Visit, done: Callable[[], None]) -> None:
+        number, turn = next(self.numbers), next(self.turns[INBOUND])
+        message = self.outside.signed[turn % len(self.outside.signed)]
+        with self.smtp(25, visit.node, f"{CLIENT_NETWORK}.{1 + number % 250}") as client:
+            client.sendmail(message.sender, address(visit.user), b"X-Number: %d\r\n" % number + message.content)
             done()
-            self.delivered.append((user, number))
+            self.delivered.append((visit.user, number))
 
-    def submission(self, number: int, turn: int, done: Callable[[], None]) -> None:
-        user, recipient = 1 + turn % USERS, f"someone@{REMOTE_DOMAINS[turn % len(REMOTE_DOMAINS)]}"
+    def submission(self, visit: Visit, done: Callable[[], None]) -> None:
+        number, turn = next(self.numbers), next(self.turns[SUBMISSION])
+        sender, recipient = address(visit.user), f"someone@{REMOTE_DOMAINS[turn % len(REMOTE_DOMAINS)]}"
         original = self.outside.unsigned[turn % len(self.outside.unsigned)]
-        header = f"X-Number: {number}\r\nFrom: {address(user)}\r\nTo: {recipient}\r\n"
-        with self.smtp(587, number) as client:
-            client.login(address(user), password(user))
-            client.sendmail(address(user), recipient, header.encode() + original[original.index(b"Subject: "):])
+        header = f"X-Number: {number}\r\nFrom: {sender}\r\nTo: {recipient}\r\n"
+        with self.smtp(587, visit.node, ip_address(visit.user)) as client:
+            client.login(sender, password(visit.user))
+            client.sendmail(sender, recipient, header.encode() + original[original.index(b"Subject: "):])
             done()
             self.submitted.append(number)
 
-    def phone(self, number: int, turn: int, done: Callable[[], None]) -> None:
+    def phone(self, visit: Visit, done: Callable[[], None]) -> None:
         """Compares the flags, downloads the new messages, marks them as read, and then waits in IDLE."""
-        user = PHONE_USERS[turn % len(PHONE_USERS)]
-        with self.imap(user, number) as client:
-            self.keep_session(user, client.sock)
+        with self.imap(visit.user, visit.node) as client:
+            self.keep_session(visit.user, client.sock)
             checked(client.list())
             checked(client.select())
             listing = checked(client.uid("FETCH", "1:*", "(FLAGS)"))
             uids = [int(uid) for line in listing for uid in re.findall(rb"UID (\d+)", line)]
-            if new := ",".join(str(uid) for uid in uids if uid > self.last_uid[user]):
-                self.last_uid[user] = max(uids)
+            if new := ",".join(str(uid) for uid in uids if uid > self.last_uid.get(visit.user, 0)):
+                self.last_uid[visit.user] = max(uids)
                 checked(client.uid("FETCH", new, "(RFC822.SIZE ENVELOPE BODYSTRUCTURE)"))
                 checked(client.uid("FETCH", new, "(BODY.PEEK[])"))
                 checked(client.uid("STORE", new, "+FLAGS.SILENT", r"(\Seen)"))
             done()
-            client.idle_for(IDLE_SECONDS)
+            client.idle_for(self.idle_seconds)
 
-    def poll(self, number: int, turn: int, done: Callable[[], None]) -> None:
+    def poll(self, visit: Visit, done: Callable[[], None]) -> None:
         """Downloads the new messages, and leaves them on the server."""
-        user = POP3_USERS[turn % len(POP3_USERS)]
-        client = poplib.POP3_SSL("127.0.0.1", self.port(995, number), timeout=TIMEOUT, context=self.tls[user])
+        self.use_device_of(visit.user)
+        client = Poller("127.0.0.1", 995 + visit.node * PORT_OFFSET)
         try:
-            client.user(address(user))
-            client.pass_(password(user))
-            self.keep_session(user, client.sock)
-            listing = [line.split() for line in client.uidl()[1]]
-            known = self.downloaded.setdefault(user, {unique for _, unique in listing[:STORED_MESSAGES]})
-            for position, unique in listing:
+            client.user(address(visit.user))
+            client.pass_(password(visit.user))
+            self.keep_session(visit.user, client.sock)
+            known = self.downloaded.setdefault(visit.user, set())
+            for position, unique in (line.split() for line in client.uidl()[1]):
                 if unique not in known:
                     client.retr(int(position))
                     known.add(unique)
@@ -155,43 +176,75 @@ class Clients:
         finally:
             client.close()
 
-    def play(self, rate: float, seconds: float, each_second: Callable[[], None]) -> dict[str, list[float]]:
+    def prepare(self, work: Callable[[Item], None], items: Iterable[Item]) -> None:
+        """Runs clients that are not measured as fast as the host allows, and repeats those that it refuses."""
+        def repeat(item: Item) -> None:
+            for _ in range(20):
+                try:
+                    return work(item)
+                except ERRORS:
+                    self.repeats += 1
+                    time.sleep(1)
+            work(item)
+
+        in_parallel(repeat, items)
+
+    def fill_mailboxes(self, nodes_of_users: dict[int, int]) -> None:
+        small = [each for each in self.outside.unsigned if len(each) < STORED_BYTES_MAX]
+
+        def fill(user: int) -> None:
+            with self.imap(user, nodes_of_users[user]) as client:
+                for content in random.Random(user).choices(small, k=STORED_MESSAGES):
+                    checked(client.append("INBOX", "", "", content))
+
+        self.prepare(fill, nodes_of_users)
+
+    def rehearse(self, visits: list[Visit]) -> None:
+        self.idle_seconds = 0
+        self.prepare(lambda visit: self.work[visit.kind](visit, lambda: None), visits)
+
+    def play(self, visits: list[Visit], seconds: float) -> dict[str, list[float]]:
         """Starts clients at random times, whether or not the host keeps up. Returns their latencies in milliseconds."""
         latencies: dict[str, list[float]] = {kind: [] for kind in SHARES}
-        work = {INBOUND: self.inbound, SUBMISSION: self.submission, PHONE: self.phone, POLL: self.poll}
+        self.idle_seconds = IDLE_SECONDS
 
-        def serve(kind: str, number: int, turn: int, due: float) -> None:
+        def serve(visit: Visit, due: float) -> None:
             try:
-                work[kind](number, turn, lambda: latencies[kind].append(1000 * (time.monotonic() - due)))
-            except (OSError, imaplib.IMAP4.error, poplib.error_proto) as error:
-                self.failures.append(f"{kind}: {error!r}")
+                self.work[visit.kind](visit, lambda: latencies[visit.kind].append(1000 * (time.monotonic() - due)))
+            except ERRORS as error:
+                self.failures.append(f"{visit.kind}: {error!r}")
 
-        count = round(rate * seconds)
-        kinds = list(itertools.islice(itertools.cycle(collections.Counter(SHARES).elements()), count))
-        self.random.shuffle(kinds)
-        offsets = sorted(self.random.uniform(0, seconds) for _ in kinds)
+        offsets = sorted(self.random.uniform(0, seconds) for _ in visits)
         with concurrent.futures.ThreadPoolExecutor(400) as pool:
-            start, second, futures = time.monotonic(), -1, []
-            for kind, offset in zip(kinds, offsets):
+            start, futures = time.monotonic(), []
+            for visit, offset in zip(visits, offsets):
                 time.sleep(max(0.0, start + offset - time.monotonic()))
-                futures.append(pool.submit(serve, kind, next(self.numbers), next(self.turns[kind]), start + offset))
-                if int(offset) > second:
-                    second = int(offset)
-                    futures.append(pool.submit(each_second))
+                futures.append(pool.submit(serve, visit, start + offset))
             for future in futures:
                 future.result()
         return latencies
 
+    def wait_for_relays(self) -> None:
+        for _ in range(120):
+            if self.outside.relayed_count() >= len(self.submitted):
+                return
+            time.sleep(0.5)
+
     def wrong_messages(self) -> int:
         """Counts the acknowledged messages that are missing, doubled, unchecked (inbound) or unsigned (relayed)."""
-        found: collections.Counter[tuple[int, int]] = collections.Counter()
-        for user in range(1, USERS + 1):
-            with self.imap(user, user) as client:
+        found: dict[int, list[int]] = {}
+
+        def read(user: int) -> None:
+            with self.imap(user, 0) as client:
                 checked(client.select(readonly=True))
                 parts = checked(client.uid(
-                    "FETCH", f"{STORED_MESSAGES}:*", "(BODY.PEEK[HEADER.FIELDS (X-Number Authentication-Results)])"))
+                    "FETCH", f"{STORED_MESSAGES + 1}:*",
+                    "(BODY.PEEK[HEADER.FIELDS (X-Number Authentication-Results)])"))
             headers = [part[1] for part in parts if isinstance(part, tuple)]
-            found.update((user, int(number)) for header in headers for number in NUMBER.findall(header)
-                         if all(check + b"=pass" in header for check in (b"spf", b"dkim", b"dmarc")))
+            found[user] = [int(number) for header in headers for number in NUMBER.findall(header)
+                           if all(check + b"=pass" in header for check in (b"spf", b"dkim", b"dmarc"))]
+
+        self.prepare(read, {user for user, _ in self.delivered})
         relayed = collections.Counter(self.outside.relayed_numbers())
-        return sum(found[each] != 1 for each in self.delivered) + sum(relayed[each] != 1 for each in self.submitted)
+        return (sum(found[user].count(number) != 1 for user, number in self.delivered)
+                + sum(relayed[each] != 1 for each in self.submitted))

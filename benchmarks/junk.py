@@ -25,7 +25,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import servers
-from day_outside import enter_private_network, run, wait_for_port
+from day_outside import enter_private_network
+from rig.system import run, wait_for_port
 
 tables: Any = importlib.import_module("tables")
 

@@ -20,8 +20,10 @@ from pathlib import Path
 
 import servers
 import sharing
-from day_hosts import SERVER_CORE, address, password
-from day_outside import enter_private_network, run
+from day_hosts import SERVER_CORE
+from day_outside import enter_private_network
+from rig.system import run
+from sharing import address, password
 
 PROVIDER_PORT, USERS, LOGINS, WARM_UP_SECONDS = 8000, range(1, 51), 500, 30
 ISSUER = f"http://127.0.0.1:{PROVIDER_PORT}"

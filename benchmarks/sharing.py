@@ -12,7 +12,6 @@ import importlib
 import itertools
 import os
 import random
-import shutil
 import socket
 import statistics
 import subprocess
@@ -22,15 +21,17 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import day_hosts
 import servers
-from day_hosts import PORT_OFFSET, SERVER_CORE, USERS, address, password
-from day_outside import DOMAIN, HOST, enter_private_network, new_certificate, run, wait_for_port
+from day_hosts import PIN, SERVER_CORE
+from day_outside import enter_private_network
+from rig.nodes import DOMAIN, cluster
+from rig.system import run, wait_for_port
 
 # These scripts have no type annotations.
 imap: Any = importlib.import_module("imap")
 tables: Any = importlib.import_module("tables")
 
+USERS = 100
 OWNERS, FOLDERS_EACH, MEMBERS = range(61, 86), 20, range(1, 51)
 READER, WRITER, SHARED, UNWATCHED = 60, 59, 58, 57
 LISTINGS, MESSAGES = 300, 30
@@ -63,6 +64,14 @@ plugin {
   acl_shared_dict = file:STACK/mail/shares
 }
 """
+
+
+def address(user: int) -> str:
+    return f"user{user:04}@{DOMAIN}"
+
+
+def password(user: int) -> str:
+    return f"pass{user:04}"
 
 
 class Host(NamedTuple):
@@ -107,11 +116,6 @@ class Session:
 @contextlib.contextmanager
 def mailcluster(program: str, nodes: int) -> Iterator[Host]:
     with contextlib.ExitStack() as stack:
-        state = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        configuration = ("--config", f"{state}/mailcluster.json")
-        certificate, key = new_certificate(state)
-        run(program, "init", "--host", HOST, "--domain", DOMAIN, "--certificate", certificate, "--key", key,
-            *configuration)
         settings, pids = {"Imap__LoginType": "PlainTextLogin", "SingleSignOn__AllowedNetworks__0": "127.0.0.1/32"}, []
         if nodes > 1:
             os.sched_setaffinity(0, {SERVER_CORE})
@@ -119,8 +123,10 @@ def mailcluster(program: str, nodes: int) -> Iterator[Host]:
             os.sched_setaffinity(0, {SERVER_CORE + 1})
             settings |= {**database.settings, "Cluster__Endpoint": "127.0.0.1:7000"}
             pids += database.pids
-            shutil.rmtree(state / "data")  # the SQLite store of "init"
-        pids += [stack.enter_context(day_hosts.node(program, state, number, settings)) for number in range(nodes)]
+        started = stack.enter_context(cluster(program, settings))
+        configuration = ("--config", started.configuration)
+        pids += [started.add_node(*([] if number else ["--seed-users", str(USERS)]), prefix=PIN).pid
+                 for number in range(nodes)]
 
         def add_members() -> None:
             run(program, "group", "add", "team", *map(address, [*MEMBERS, WRITER]), *configuration)
@@ -128,7 +134,7 @@ def mailcluster(program: str, nodes: int) -> Iterator[Host]:
                 run(program, "shared-mailbox", "convert", owner, "--yes", *configuration)
                 run(program, "shared-mailbox", "add-member", owner, "$team", "--rights", "write", *configuration)
 
-        yield Host([143 + number * PORT_OFFSET for number in range(nodes)], pids, add_members,
+        yield Host([node.port(143) for node in started.nodes], pids, add_members,
                    lambda *words: run(program, *words, *configuration))
 
 

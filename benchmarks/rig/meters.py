@@ -66,7 +66,7 @@ class Meter:
             thread: sum(map(int, re.findall(r"ctxt_switches:\s+(\d+)", read(thread / "status"))))
             for thread in self.threads()})
 
-    def pin(self, core: int) -> None:
+    def pin(self, *cores: int) -> None:
         for thread in self.threads():
             with contextlib.suppress(ProcessLookupError):
-                os.sched_setaffinity(int(thread.name), {core})
+                os.sched_setaffinity(int(thread.name), cores)
