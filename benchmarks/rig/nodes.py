@@ -32,6 +32,8 @@ def new_certificate(folder: Path) -> tuple[Path, Path]:
 
 
 class Node:
+    process: "subprocess.Popen[bytes]"
+
     def __init__(self, cluster: "Cluster", number: int, prefix: Sequence[str]) -> None:
         self.cluster, self.number, self.prefix = cluster, number, prefix
         self.data = cluster.state / (f"data{number}" if number else "data")

@@ -1,8 +1,8 @@
 """The options, output and exit code that benchmarks have in common."""
 import argparse
-import os
 import sys
 import time
+from pathlib import Path
 
 import tables
 from rig.nodes import PROGRAM
@@ -12,7 +12,8 @@ WRONG_RESULT, MISSED_BUDGET = 1, 3
 
 def parser(description: str | None) -> argparse.ArgumentParser:
     created = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    created.add_argument("--program", type=os.path.abspath, default=PROGRAM, help="measure this build")
+    created.add_argument("--program", type=lambda path: str(Path(path).resolve()), default=PROGRAM,
+                         help="measure this build")
     created.add_argument("--write", metavar="DOCUMENT", help="replace the benchmark's table in this document")
     created.add_argument("--check", action="store_true", help=f"exit with {MISSED_BUDGET} if a budget is missed")
     return created
