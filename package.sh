@@ -53,7 +53,8 @@ else
   install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
   install -m 0644 deploy/helm/mailcluster/files/roundcube.php "$root/usr/share/mailcluster"
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
-  install -m 0644 docs/*.md docs/*.png "$manual/docs"
+  find docs -maxdepth 1 -type f -exec install -m 0644 -t "$manual/docs" {} +
+  install -D -m 0644 -t "$manual/scenarios" scenarios/*.json
   install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
   # A comment in the packaged configuration names this path.
   ln -s docs/configuration.md "$manual/configuration.md"

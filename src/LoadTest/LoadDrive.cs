@@ -65,7 +65,8 @@ internal sealed class LoadDrive : WheelTimer
             {
                 var random = new Random(unchecked((_scenario.Seed * 31) + _arrivals.Count + 1));
                 var timer = new ArrivalTimer(
-                    _run.Loop, new ArrivalProcess(arrivals, _scenario.Duration, random), clients, meter, _origin);
+                    _run.Loop, new ArrivalProcess(arrivals, _scenario.Duration, random), clients, meter, _origin,
+                    HasRoom);
                 _arrivals.Add(timer);
                 timer.Start();
             }
@@ -121,6 +122,9 @@ internal sealed class LoadDrive : WheelTimer
         }
     }
 
+    private bool HasRoom() => _scenario.Concurrency == 0
+        || _clients.Sum(static entry => entry.Plan.Arrivals is null ? 0 : entry.Meter.InFlight) < _scenario.Concurrency;
+
     private IClients Make(ClientPlan plan, OperationMeter meter) => plan.Kind switch
     {
         ClientKind.Inbound or ClientKind.Submission => plan.Connections == ConnectionUse.Kept
@@ -128,6 +132,9 @@ internal sealed class LoadDrive : WheelTimer
             : new EachSenders(_run, plan, meter),
         ClientKind.Pop3 => new Pollers(_run, plan, meter),
         ClientKind.Imap => new ImapReaders(_run, plan, meter),
+        ClientKind.Sync => new SyncClients(_run, plan, meter),
+        ClientKind.Poll => new UidlPollers(_run, plan, meter),
+        ClientKind.Push => new PushClients(_run, plan, meter),
         ClientKind.Hostile => new GatewayClients(_run, plan, meter),
         _ => new IdleClients(_run, plan, meter),
     };

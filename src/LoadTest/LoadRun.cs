@@ -27,7 +27,8 @@ public static class LoadRun
         using var ledger = Ledger.Create(wishes.LedgerPath, Head(scenario, users, run));
         using var loop = new EventLoop(wishes.Time);
         var targets = new TargetSet(scenario.Targets);
-        var context = new RunContext(loop, scenario, targets, users, run) { Ledger = ledger };
+        var events = new RunEvents(wishes.Time, wishes.Happened);
+        var context = new RunContext(loop, scenario, targets, users, run) { Ledger = ledger, Events = events };
         loop.TurnEnded = ledger.Write;
         var seconds = new List<RunSecond>();
         var drive = new LoadDrive(context, scenario, wishes.Grace, second =>
@@ -35,8 +36,7 @@ public static class LoadRun
             seconds.Add(second);
             wishes.Second?.Invoke(second);
         });
-        var happenings = new List<(double At, string Text)>();
-        await DriveAsync(wishes, loop, drive, watch, targets, ledger, happenings, cancellationToken);
+        await DriveAsync(wishes, loop, drive, watch, targets, ledger, events, cancellationToken);
         var ended = wishes.Time.GetTimestamp();
         await Ignoring(watch.WaitUntilIdleAsync(wishes.Time, wishes.Settling, cancellationToken));
 
@@ -50,7 +50,7 @@ public static class LoadRun
             Operations = operations,
             Reasons = reasons,
             Seconds = seconds,
-            Happenings = happenings,
+            Happenings = events.Kept,
             Contradictions = [.. context.Contradictions],
             Bottlenecks = Bottleneck.Find(seconds, operations, reasons),
             ServerCpuSeconds = watch.CpuSeconds,
@@ -68,7 +68,7 @@ public static class LoadRun
 
     private static async Task DriveAsync(
         LoadWishes options, EventLoop loop, LoadDrive drive, ServerWatch watch, TargetSet targets, Ledger ledger,
-        List<(double At, string Text)> happenings, CancellationToken cancellationToken)
+        RunEvents events, CancellationToken cancellationToken)
     {
         using var beside = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var chaos = new ChaosDriver(
@@ -79,16 +79,11 @@ public static class LoadRun
         try
         {
             await watch.ReadAsync(options.Time, beside.Token); // the baseline for measuring the run's CPU time
-            var begun = options.Time.GetTimestamp();
+            events.Start();
             loop.Post(drive.Start);
             watching = WatchAsync(options, loop, drive, watch, ledger, beside.Token);
             hurting = chaos.RunAsync(
-                text =>
-                {
-                    happenings.Add((options.Time.GetElapsedTime(begun).TotalSeconds, text));
-                    options.Happened?.Invoke(text);
-                },
-                (node, target) => loop.Post(() => targets.Replace(node, target)), beside.Token);
+                events.Add, (node, target) => loop.Post(() => targets.Replace(node, target)), beside.Token);
             await using (cancellationToken.Register(() => loop.Post(drive.Stop)))
             {
                 // A failure of the event loop or of fault injection ends the run at once. The run continues if fault

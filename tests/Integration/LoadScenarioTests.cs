@@ -37,7 +37,10 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
         foreach (string name in names)
         {
             // Use few users, but at least one per tenant. Creating 2,000 would take longer than the run.
-            string text = File.ReadAllText(Path.Combine(Programs.Root, "scenarios", $"{name}.json"));
+            string text = File.ReadAllText(Path.Combine(Programs.Root, "scenarios", $"{name}.json"))
+                .Replace("\"tenants\": 500,", "\"tenants\": 4,", StringComparison.Ordinal)
+                .Replace("\"tenants\": 150,", "\"tenants\": 4,", StringComparison.Ordinal)
+                .Replace("\"count\": 15000", "\"count\": 10", StringComparison.Ordinal);
             string scenario = _workplace.Write($"{name}.json", Count().Replace(text, "${1}60"));
             ToolResult result = Load(
                 scenario, "--duration", "3s", "--rate", "0.2", "--token-file", Token, "--ledger",

@@ -33,10 +33,13 @@ public sealed class ScenarioTests
             sizes => Assert.StartsWith("http", sizes.Source, StringComparison.Ordinal));
     }
 
-    [Fact]
-    public void The_smoke_scenario_stays_inside_the_limits_that_a_node_has_by_default()
+    [Theory]
+    [InlineData("smoke.json")]
+    [InlineData("day.json")]
+    [InlineData("storm.json")]
+    public void Scenario_stays_inside_the_limits_that_a_node_has_by_default(string file)
     {
-        var scenario = ScenarioFile.Read(Path.Combine(AppContext.BaseDirectory, "scenarios", "smoke.json"));
+        var scenario = ScenarioFile.Read(Path.Combine(AppContext.BaseDirectory, "scenarios", file));
         Assert.DoesNotContain(
             ScenarioText.Explain(scenario), line => line.StartsWith("Note:", StringComparison.Ordinal));
     }

@@ -68,6 +68,12 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
                 $"{reason.Client}: {reason.Count:N0} times {reason.Reason} at {reason.Stage}"));
         }
 
+        // The live table has no room for events.
+        foreach (var (at, text) in result.Happenings.Take(terminal.IsInteractive ? 20 : 0))
+        {
+            terminal.Line(string.Create(CultureInfo.InvariantCulture, $"At {at:0} s: {text}"));
+        }
+
         foreach (var contradiction in result.Contradictions.Take(20))
         {
             terminal.Line($"Contradiction: {contradiction}");

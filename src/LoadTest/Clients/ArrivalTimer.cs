@@ -5,8 +5,10 @@ using MailCluster.LoadTest.Scenarios;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>Starts the clients of one plan at their scheduled times, even if earlier ones have not finished.</summary>
+/// <param name="hasRoom">Returns false to skip an arrival, because the scenario's concurrency is reached.</param>
 internal sealed class ArrivalTimer(
-    EventLoop loop, ArrivalProcess process, IClients clients, OperationMeter meter, long origin) : WheelTimer
+    EventLoop loop, ArrivalProcess process, IClients clients, OperationMeter meter, long origin, Func<bool> hasRoom)
+    : WheelTimer
 {
     private long _next;
 
@@ -34,8 +36,12 @@ internal sealed class ArrivalTimer(
         while (_next <= now)
         {
             LagMax = Math.Max(LagMax, now - _next);
-            meter.Arrive();
-            clients.Arrive(origin + _next);
+            if (hasRoom())
+            {
+                meter.Arrive();
+                clients.Arrive(origin + _next);
+            }
+
             if (!process.TryNext(out _next))
             {
                 return;

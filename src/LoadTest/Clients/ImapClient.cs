@@ -72,17 +72,51 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
     /// <summary>Runs IDLE for the given time.</summary>
     public async ValueTask<Outcome> IdleAsync(Pause pause, long nanoseconds)
     {
-        Write("IDLE");
-        var code = await Connection.FlushAsync() ? await ReadAsync() : 0;
-        if (code != Waits)
+        if (await BeginIdleAsync() is { IsDone: false } failure)
         {
-            return End(Stage.Idle, code);
+            return failure;
         }
 
         await pause.For(nanoseconds);
-        Connection.Write("DONE\r\n"u8);
-        code = await Connection.FlushAsync() ? await ReadAsync() : 0;
+        return await EndIdleAsync();
+    }
+
+    public async ValueTask<Outcome> BeginIdleAsync()
+    {
+        Write("IDLE");
+        var code = await Connection.FlushAsync() ? await ReadAsync() : 0;
+        return code == Waits ? Outcome.Done : End(Stage.Idle, code == 1 ? Outcome.Bad : code);
+    }
+
+    public async ValueTask<Outcome> EndIdleAsync()
+    {
+        var code = await SendDoneAsync() ? await ReadAsync() : 0;
         return code == 1 ? Outcome.Done : End(Stage.Idle, code);
+    }
+
+    /// <summary>Continues an IDLE until the session ends, and returns why it ended.</summary>
+    /// <param name="renewal">Nanoseconds after which IDLE is issued again, to avoid a logout (RFC 2177 §3).</param>
+    public async ValueTask<Outcome> StayIdleAsync(long renewal)
+    {
+        var timer = new IdleRenewal(this);
+        Connection.Timeout += renewal;
+        var outcome = Outcome.Done;
+        while (outcome.IsDone)
+        {
+            loop.Wheel.Set(timer, loop.Now + renewal);
+            var code = await ReadAsync();
+            loop.Wheel.Clear(timer);
+            await timer.Sending;
+            outcome = code == 1 ? await BeginIdleAsync() : End(Stage.Idle, code);
+        }
+
+        return outcome;
+    }
+
+    private ValueTask<bool> SendDoneAsync()
+    {
+        Connection.Write("DONE\r\n"u8);
+        return Connection.FlushAsync();
     }
 
     private void Write(string command) => Connection.Write(
@@ -202,4 +236,11 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
 
     private Outcome End(Stage stage, int code) =>
         code == 0 ? Outcome.Lost(stage, Connection) : Outcome.Refused(stage, code);
+
+    private sealed class IdleRenewal(ImapClient client) : WheelTimer
+    {
+        public Task Sending { get; private set; } = Task.CompletedTask;
+
+        public override void Fire() => Sending = client.SendDoneAsync().AsTask();
+    }
 }

@@ -39,8 +39,7 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
         run.Connections++;
         using var client = new ImapClient(run.Loop);
         var user = run.Users.Draw(run.Random, plan.Tenant);
-        var encrypts = plan.Tls > 0 && run.Random.NextDouble() < plan.Tls;
-        var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, encrypts ? run.Tls : null);
+        var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         if (outcome.IsDone)
         {
             outcome = await client.LogInAsync(run.Users, user);
@@ -78,9 +77,9 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
             {
                 TakeFound(view, response);
             }
-            else if (!literal.IsEmpty && run.Message.TryFind(literal, out var message))
+            else if (run.Message.TryFind(literal, out var message) && ImapView.UidOf(response) is { } fetched)
             {
-                found[UidOf(response)] = message.Number;
+                found[fetched] = message.Number;
             }
         };
         var outcome = await client.AskAsync(Stage.Select, "SELECT INBOX (CONDSTORE)");
@@ -155,18 +154,6 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
                 view.Find(response, uid);
             }
         }
-    }
-
-    private static uint UidOf(string response)
-    {
-        var at = response.IndexOf("UID ", StringComparison.Ordinal) + 4;
-        var end = at;
-        while (end < response.Length && char.IsAsciiDigit(response[end]))
-        {
-            end++;
-        }
-
-        return uint.Parse(response.AsSpan(at, end - at), NumberStyles.None, CultureInfo.InvariantCulture);
     }
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

@@ -56,14 +56,15 @@ internal sealed class ImapView(ImapMailbox mailbox, long since, Action<string, s
     public void Find(string response, uint uid) =>
         Check(_uids.Contains(uid) || _uids.Contains(0), response, $"no message has UID {uid}");
 
+    public static uint? UidOf(string response) => (uint?)Number(response, "UID ");
+
     private void Take(string response, int index)
     {
-        if (Number(response, "UID ") is not { } told)
+        if (UidOf(response) is not { } uid)
         {
             return;
         }
 
-        var uid = (uint)told;
         var known = _uids[index];
         if (known == 0)
         {

@@ -30,8 +30,7 @@ internal sealed class Pollers(RunContext run, ClientPlan plan, OperationMeter me
         run.Connections++;
         using var client = new Pop3Client(run.Loop);
         var user = run.Users.Draw(run.Random, plan.Tenant);
-        var encrypts = plan.Tls > 0 && run.Random.NextDouble() < plan.Tls;
-        var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, encrypts ? run.Tls : null);
+        var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         if (outcome.IsDone)
         {
             outcome = await client.LogInAsync(run.Users, user);

@@ -81,17 +81,25 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
         return await AskAsync(default) is var code and not 1 ? End(Stage.Dele, code) : Outcome.Done;
     }
 
+    /// <summary>Sends UIDL. The listing is then in <see cref="Message"/>.</summary>
+    public async ValueTask<Outcome> ListIdsAsync()
+    {
+        Connection.Write("UIDL\r\n"u8);
+        await Connection.FlushAsync();
+        return await ReadMessageAsync(Stage.Uidl);
+    }
+
     public void WriteRetrieve(int number) => WriteNumbered("RETR "u8, number);
 
     /// <summary>
     /// Reads the response to RETR. <see cref="Message"/> stays valid until the next response is read.
     /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<Outcome> ReadMessageAsync()
+    public async ValueTask<Outcome> ReadMessageAsync(Stage stage = Stage.Retr)
     {
         if (await ReadStatusAsync() is var code and not 1)
         {
-            return End(Stage.Retr, code);
+            return End(stage, code);
         }
 
         // In an empty message, the terminating dot is the first line.
@@ -114,7 +122,7 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
             looked = Math.Max(0, received.Length - 4);
             if (received.Length > MessageMax || !await Connection.FillAsync())
             {
-                return Outcome.Lost(Stage.Retr, Connection);
+                return Outcome.Lost(stage, Connection);
             }
         }
     }

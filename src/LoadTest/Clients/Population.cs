@@ -47,9 +47,13 @@ internal sealed class Population
     public string DomainOf(int tenant) => Fill(Plan.Domain, tenant + 1);
 
     /// <param name="tenant">The tenant's number, starting at 1; 0 picks a user from any tenant.</param>
-    public int Draw(Random random, int tenant) => tenant == 0
-        ? random.Next(Count)
-        : (random.Next((Count - tenant + Plan.Tenants) / Plan.Tenants) * Plan.Tenants) + tenant - 1;
+    public int Draw(Random random, int tenant) => InTurn(random.Next(CountOf(tenant)), tenant);
+
+    /// <summary>Like <see cref="Draw"/>, but consecutive turns go through all the users in order.</summary>
+    public int InTurn(int turn, int tenant) =>
+        tenant == 0 ? turn % Count : (turn % CountOf(tenant) * Plan.Tenants) + tenant - 1;
+
+    private int CountOf(int tenant) => tenant == 0 ? Count : (Count - tenant + Plan.Tenants) / Plan.Tenants;
 
     private static string Fill(string pattern, int number) =>
         string.Format(CultureInfo.InvariantCulture, pattern, number);

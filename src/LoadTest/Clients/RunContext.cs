@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Loops;
+using MailCluster.LoadTest.Measuring;
 using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Clients;
@@ -20,7 +21,7 @@ internal sealed class RunContext
         Loop = loop;
         Targets = targets;
         Users = users;
-        Sources = new SourcePool(scenario.Sources);
+        Sources = new SourcePool(scenario.Sources) { Failover = scenario.FailsOver ? targets : null };
         StrangeSources = new SourcePool(scenario.Sources, scenario.Sources.Addresses);
         Sizes = new SizeDistribution(scenario.Sizes);
         Message = new LoadMessage(run);
@@ -43,6 +44,8 @@ internal sealed class RunContext
     public LoadMessage Message { get; }
 
     public Random Random { get; }
+
+    public required RunEvents Events { get; init; }
 
     public Ledger? Ledger { get; init; }
 
@@ -115,6 +118,10 @@ internal sealed class RunContext
     };
 
     public SslClientAuthenticationOptions Tls { get; } = TlsOptions();
+
+    /// <summary>Returns the TLS options for the plan's share of connections, and null for the others.</summary>
+    public SslClientAuthenticationOptions? DrawTls(ClientPlan plan) =>
+        plan.Tls > 0 && Random.NextDouble() < plan.Tls ? Tls : null;
 }
 
 /// <summary>The nodes under test. A node's ports may change when it is restarted.</summary>
@@ -122,6 +129,7 @@ internal sealed class TargetSet
 {
     private readonly TargetAddresses[] _targets;
     private int _next;
+    private uint _failovers;
 
     public TargetSet(IEnumerable<Target> targets) =>
         _targets = [.. targets.Select(target => new TargetAddresses(target))];
@@ -132,6 +140,16 @@ internal sealed class TargetSet
     {
         _next = _next + 1 >= _targets.Length ? 0 : _next + 1;
         return _targets[_next];
+    }
+
+    /// <summary>Returns the same service at the other targets. Each of them comes first in turn.</summary>
+    public SocketAddress[] AlternativesTo(SocketAddress address)
+    {
+        var service = _targets.Max(target => Array.IndexOf(target.Services, address));
+        var others = _targets.Select(target => target.Services.ElementAtOrDefault(service))
+            .OfType<SocketAddress>().Where(other => !other.Equals(address)).ToArray();
+        var first = (int)(_failovers++ % Math.Max(1, others.Length));
+        return [.. others.Skip(first), .. others.Take(first)];
     }
 
     /// <summary>Must be called on the event loop's thread.</summary>
@@ -156,4 +174,6 @@ internal sealed class TargetAddresses(Target target)
     public SocketAddress? Imap { get; } = target.Imap?.Serialize();
 
     public SocketAddress? Imaps { get; } = target.Imaps?.Serialize();
+
+    public SocketAddress?[] Services => [Smtp, Submission, Submissions, Pop3, Pop3s, Imap, Imaps];
 }

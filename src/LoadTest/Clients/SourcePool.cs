@@ -31,6 +31,9 @@ internal sealed class SourcePool
         _proxiedFirst = Number(plan.ProxiedFirst);
     }
 
+    /// <summary>The targets to try when a connection fails, or null if the scenario has no failover.</summary>
+    public TargetSet? Failover { get; init; }
+
     public int Count => _sources.Length;
 
     /// <summary>Returns the next address, round-robin.</summary>
@@ -43,7 +46,7 @@ internal sealed class SourcePool
     /// <summary>Connects from the next address, and sends a PROXY header if the plan asks for one.</summary>
     public async ValueTask<bool> ConnectAsync(Connection connection, SocketAddress target)
     {
-        if (!await connection.ConnectAsync(target, Next()))
+        if (!await connection.ConnectAsync(target, Next()) && !await FailOverAsync(connection, target))
         {
             return false;
         }
@@ -56,6 +59,19 @@ internal sealed class SourcePool
         }
 
         return true;
+    }
+
+    private async ValueTask<bool> FailOverAsync(Connection connection, SocketAddress failed)
+    {
+        foreach (var other in Failover?.AlternativesTo(failed) ?? [])
+        {
+            if (connection.TryReset() && await connection.ConnectAsync(other, Next()))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Writes a PROXY v2 header for TCP over IPv4 with the next simulated client address.</summary>

@@ -58,6 +58,19 @@ internal sealed class Connection : WheelTimer, IPollable, IDisposable
         return IsOpen && !IsFailed();
     }
 
+    /// <summary>Allows another attempt after a failed connect, unless this side has closed the connection.</summary>
+    public bool TryReset()
+    {
+        if (End is ConnectionEnd.None or ConnectionEnd.ClosedHere)
+        {
+            return false;
+        }
+
+        End = ConnectionEnd.None;
+        _canRead = _canWrite = _isEnding = false;
+        return true;
+    }
+
     /// <summary>Takes ownership of an accepted socket.</summary>
     public void Adopt(int descriptor)
     {

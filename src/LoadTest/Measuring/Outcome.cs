@@ -25,6 +25,8 @@ internal enum Stage
     Search,
     Move,
     Idle,
+    List,
+    Uidl,
 }
 
 /// <summary>The result of an operation: success, or the stage at which it failed and why.</summary>

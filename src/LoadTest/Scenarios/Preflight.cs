@@ -52,8 +52,10 @@ internal static class Preflight
                 {
                     ClientKind.Submission => target.Submission is null && (target.Submissions is null || client.Tls < 1)
                         ? "submission" : null,
-                    ClientKind.Pop3 => target.Pop3 is null && (target.Pop3s is null || client.Tls < 1) ? "pop3" : null,
-                    ClientKind.Imap => target.Imap is null && (target.Imaps is null || client.Tls < 1) ? "imap" : null,
+                    ClientKind.Pop3 or ClientKind.Poll =>
+                        target.Pop3 is null && (target.Pop3s is null || client.Tls < 1) ? "pop3" : null,
+                    ClientKind.Imap or ClientKind.Sync or ClientKind.Push =>
+                        target.Imap is null && (target.Imaps is null || client.Tls < 1) ? "imap" : null,
                     ClientKind.Idle when client.IdlesInPop3 => target.Pop3 is null && target.Pop3s is null
                         ? "pop3" : null,
                     _ => target.Smtp is null ? "smtp" : null,

@@ -20,6 +20,12 @@ public sealed record Scenario
     /// <summary>False skips the ledger check, for a server that discards mail.</summary>
     public bool Checks { get; init; } = true;
 
+    /// <summary>True if a client that cannot connect tries the other targets, as a load balancer would.</summary>
+    public bool FailsOver { get; init; }
+
+    /// <summary>Arrivals are skipped while this many operations are in progress; 0 means no limit.</summary>
+    public int Concurrency { get; init; }
+
     public required ImmutableArray<Target> Targets { get; init; }
 
     public required UserPlan Users { get; init; }
@@ -79,6 +85,9 @@ public enum ClientKind
     Idle,
     Slow,
     Hostile,
+    Sync,
+    Poll,
+    Push,
 }
 
 public enum ConnectionUse
@@ -113,7 +122,7 @@ public sealed record ClientPlan
     /// <summary>Null for clients that stay connected for the whole run.</summary>
     public ArrivalPlan? Arrivals { get; init; }
 
-    /// <summary>The number of idle or slow clients, or of persistent connections.</summary>
+    /// <summary>The number of idle, slow or push clients, or of persistent connections.</summary>
     public int Count { get; init; }
 
     public ConnectionUse Connections { get; init; } = ConnectionUse.Each;
@@ -135,6 +144,9 @@ public sealed record ClientPlan
 
     /// <summary>The number of extra commands (STORE, SEARCH, NOOP, IDLE) in each IMAP session.</summary>
     public int Commands { get; init; } = 10;
+
+    /// <summary>The length of an IMAP IDLE. A sync client then logs out, and a push client repeats it.</summary>
+    public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(3);
 
     public double OctetsPerSecond { get; init; } = 20;
 

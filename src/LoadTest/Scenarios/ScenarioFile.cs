@@ -74,6 +74,8 @@ public static class ScenarioFile
             Duration = duration,
             Seed = root.Whole("seed", 1, 0, int.MaxValue),
             Checks = root.Flag("check", true),
+            FailsOver = root.Flag("failover", false),
+            Concurrency = root.Whole("concurrency", 0, 0, CountMax),
             Targets = [.. root.Objects("targets").Select(ReadTarget)],
             Users = ReadUsers(root.Object("users")),
             Sources = ReadSources(root.Object("sources")),
@@ -214,15 +216,15 @@ public static class ScenarioFile
             client.Fault("kind", "must be given");
         }
 
+        var logsIn = kind is not (ClientKind.Inbound or ClientKind.Idle or ClientKind.Slow or ClientKind.Hostile);
         var plan = new ClientPlan
         {
             Kind = kind,
             Name = client.Text("name", kind.ToString().ToLowerInvariant()),
             Tenant = client.Whole("tenant", 0, 0, 10_000),
-            Tls = client.Number(
-                "tls", kind is ClientKind.Pop3 or ClientKind.Imap or ClientKind.Submission ? 1 : 0, 0, 1),
+            Tls = client.Number("tls", logsIn ? 1 : 0, 0, 1),
         };
-        var isPermanent = kind is ClientKind.Idle or ClientKind.Slow;
+        var isPermanent = kind is ClientKind.Idle or ClientKind.Slow or ClientKind.Push;
         if (isPermanent)
         {
             plan = plan with { Count = client.Whole("count", 1, 1, CountMax) };
@@ -255,6 +257,13 @@ public static class ScenarioFile
                 RetrieveMax = client.Whole("retrieveMax", 10, 0, 10_000),
                 Commands = client.Whole("commands", 10, 0, 10_000),
             },
+            ClientKind.Sync => plan with
+            {
+                RetrieveMax = client.Whole("retrieveMax", 10, 0, 500),
+                Idle = client.Duration("idle", plan.Idle),
+            },
+            ClientKind.Poll => plan with { RetrieveMax = client.Whole("retrieveMax", 10, 0, 10_000) },
+            ClientKind.Push => plan with { Idle = client.Duration("idle", TimeSpan.FromMinutes(25)) },
             ClientKind.Idle => plan with { IdlesInPop3 = client.Choice("protocol", Idling.Smtp) == Idling.Pop3 },
             ClientKind.Slow => plan with { OctetsPerSecond = client.Number("octetsPerSecond", 20, 0.1, 1_000_000) },
             _ => plan,

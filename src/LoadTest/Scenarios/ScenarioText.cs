@@ -20,6 +20,16 @@ public static class ScenarioText
             yield return $"Target: {Describe(target)}.";
         }
 
+        if (scenario.FailsOver)
+        {
+            yield return "A client that cannot connect tries the other targets.";
+        }
+
+        if (scenario.Concurrency > 0)
+        {
+            yield return Invariant($"Arrivals are skipped while {scenario.Concurrency:N0} operations are in progress.");
+        }
+
         var users = scenario.Users;
         yield return Invariant(
             $"{users.Count:N0} users in {users.Tenants:N0} tenants, such as {string.Format(CultureInfo.InvariantCulture, users.Name, 1)}@{string.Format(CultureInfo.InvariantCulture, users.Domain, 1)}; ")
@@ -61,7 +71,7 @@ public static class ScenarioText
         }
 
         var permanent = scenario.Clients
-            .Where(client => client.Kind != ClientKind.Pop3 && !client.IdlesInPop3).Sum(client => client.Count);
+            .Where(client => client.Kind != ClientKind.Push && !client.IdlesInPop3).Sum(client => client.Count);
         if (permanent / (double)sources > ConnectionLimit * 0.9)
         {
             yield return Invariant(
@@ -97,6 +107,9 @@ public static class ScenarioText
                 $"{client.Count:N0} {(client.IdlesInPop3 ? "POP3" : "SMTP")} connections that stay idle after the greeting."),
             ClientKind.Slow => Invariant(
                 $"{client.Count:N0} senders that send a message body at {client.OctetsPerSecond:0.#} bytes per second and never finish it."),
+            ClientKind.Push => Invariant($"{client.Count:N0} IMAP sessions that wait in IDLE and reconnect, {tls}."),
+            ClientKind.Sync => $"IMAP users who download their new mail, {Describe(client.Arrivals!)}, {tls}.",
+            ClientKind.Poll => $"POP3 users who leave their mail on the server, {Describe(client.Arrivals!)}, {tls}.",
             ClientKind.Hostile => $"attackers, {Describe(client.Arrivals!)}.",
             ClientKind.Pop3 => Invariant(
                 $"POP3 users, {Describe(client.Arrivals!)}, {tls}; up to {client.RetrieveMax} messages each, {client.Delete * 100:0.#} % of them deleted, {client.Abandon * 100:0.#} % of the sessions end without QUIT."),
