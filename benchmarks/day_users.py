@@ -1,13 +1,11 @@
 """The population of the benchmark day.py, and the order in which it visits."""
-import base64
-import hashlib
-import hmac
 import itertools
 import random
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+from rig.passwords import scram_hash
 from rig.system import run
 
 INBOUND, SUBMISSION, PHONE, POLL = "Inbound message", "Submitted message", "IMAP sync", "POP3 poll"
@@ -36,15 +34,7 @@ def ip_address(user: int) -> str:
 
 
 def scram_hashes(users: range) -> list[str]:
-    """Returns what MailCluster stores for a new password (RFC 5802 §3), in the notation of Dovecot."""
-    def hashed(user: int) -> str:
-        salt = random.Random(user).randbytes(16)
-        salted = hashlib.pbkdf2_hmac("sha256", password(user).encode(), salt, 4096)
-        client, server = (hmac.digest(salted, name, "sha256") for name in (b"Client Key", b"Server Key"))
-        parts = (salt, hashlib.sha256(client).digest(), server)
-        return "{SCRAM-SHA-256}4096," + ",".join(base64.b64encode(part).decode() for part in parts)
-
-    return [hashed(user) for user in users]
+    return [scram_hash(password(user), random.Random(user).randbytes(16)) for user in users]
 
 
 def crypt_hashes(users: range) -> list[str]:

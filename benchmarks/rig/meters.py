@@ -29,6 +29,11 @@ def entries(folder: Path) -> list[Path]:
         return []
 
 
+def machine_idle_seconds() -> float:
+    """Adds up all cores, and includes the time in which they waited for a disk."""
+    return sum(map(int, read(Path("/proc/stat")).split()[4:6])) / TICKS
+
+
 class Meter:
     """Measures some processes together with all their descendants."""
 
@@ -56,6 +61,16 @@ class Meter:
         """Returns the proportional set size."""
         return sum(int(size) for process in self.processes()
                    for size in re.findall(r"^Pss: +(\d+)", read(process / "smaps_rollup"), re.M)) / 1024
+
+    def resident_mib(self) -> float:
+        """Unlike the proportional size, this is cheap to read and does not depend on other processes."""
+        return sum(int(size) for process in self.processes()
+                   for size in re.findall(r"^VmRSS:\s+(\d+)", read(process / "status"), re.M)) / 1024
+
+    def compiler_ms(self) -> collections.Counter[Path]:
+        """Returns the CPU time of each thread of .NET's optimizing compiler. It exits after four idle seconds."""
+        return collections.Counter({thread: sum(map(int, stat_fields(thread)[11:13])) * 1000 // TICKS
+                                    for thread in self.threads() if read(thread / "comm").startswith(".NET Tiered")})
 
     def handles(self) -> int:
         return sum(len(entries(process / "fd")) for process in self.processes())

@@ -15,8 +15,17 @@ def parser(description: str | None) -> argparse.ArgumentParser:
     created.add_argument("--program", type=lambda path: str(Path(path).resolve()), default=PROGRAM,
                          help="measure this build")
     created.add_argument("--write", metavar="DOCUMENT", help="replace the benchmark's table in this document")
-    created.add_argument("--check", action="store_true", help=f"exit with {MISSED_BUDGET} if a budget is missed")
+    add_check(created)
     return created
+
+
+def add_check(options: argparse.ArgumentParser) -> None:
+    options.add_argument("--check", action="store_true", help=f"exit with {MISSED_BUDGET} if a budget is missed")
+
+
+def budget_code(options: argparse.Namespace, is_met: bool) -> int:
+    """Returns the exit code of a script that prints its own tables."""
+    return MISSED_BUDGET if options.check and not is_met else 0
 
 
 def progress(text: str) -> None:
