@@ -6,7 +6,7 @@
 smtp-pop3  CPU time of a single node per message and session (load/alternate.py); the budget is 1.2 times
 imap       CPU time of a single node per IMAP session; the budget is 1.2 times
 cost       CPU time per message on three nodes, with PostgreSQL (load/cluster.py); the budget is 1.7 times
-failover   time until mailboxes answer after kill -9; the budget is 5 s
+failover   time until mailboxes answer after kill -9; the budget is 17.5 s, which is the default lease plus 2.5 s
 drain      longest time that a mailbox is unavailable in a drain; the budget is 1 s for 99 of 100
 rate       messages that one address gets accepted in a minute, in a stable cluster and across a failover
 

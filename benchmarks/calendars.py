@@ -5,7 +5,7 @@
 
 Run it as root with the package cyrus-caldav installed. It takes about two minutes. A calendar has 50 weekly series and
 single events at a constant rate, so a month has the same events in a calendar of ten times the size, which only
-MailCluster gets. Each server has one connection without TLS. The exit code is 1 if a target is missed.
+MailCluster gets. Each server has one connection without TLS. --check fails if a target is missed.
 """
 import argparse
 import base64
@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from directory import PROGRAM, is_listening, running, wait_until
+from rig.report import add_check, budget_code
 
 SERIES = 50
 GROWTH_MAX = 2.0
@@ -213,6 +214,7 @@ def main() -> int:
     parser.add_argument("--events", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--program", default=str(PROGRAM))
+    add_check(parser)
     arguments = parser.parse_args()
     costs = measure(arguments.program, arguments.events, arguments.rounds)
 
@@ -226,7 +228,7 @@ def main() -> int:
         if kind != PUT and large > GROWTH_MAX * small:
             faults.append(f"{kind}: costs {large / small:.1f} times as much in the large calendar")
     print("\n".join(faults) or "All targets are met.")
-    return 1 if faults else 0
+    return budget_code(arguments, not faults)
 
 
 if __name__ == "__main__":

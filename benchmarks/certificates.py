@@ -5,7 +5,7 @@
 
 It needs the built program and python3-cryptography. It measures the node's CPU time per full TLS handshake, its memory
 and its start, with the two nodes in turns. The clients of the large node spread over all names. The first handshake of
-a name loads its certificate, and is reported separately. The exit code is 1 if a later handshake or the start costs
+a name loads its certificate, and is reported separately. --check fails if a later handshake or the start costs
 more than 1.1 times as much. No CA is contacted: the certificates are written into the store, and none is due.
 """
 import argparse
@@ -29,6 +29,8 @@ from pathlib import Path
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
+from rig.report import add_check, budget_code
 
 PROGRAM = Path(__file__).parent / "../src/Frontend/bin/Release/net10.0/mailcluster"
 LABELS = ("mail", "autoconfig", "autodiscover", "mta-sts")
@@ -155,6 +157,7 @@ def main() -> int:
     parser.add_argument("--handshakes", type=int, default=1000, help="per round and node")
     parser.add_argument("--max-loaded", type=int, help="sets Acme.MaxLoadedCertificates")
     parser.add_argument("--program", type=Path, default=PROGRAM)
+    add_check(parser)
     options = parser.parse_args()
     # Stop the nodes also when this script is terminated.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -187,7 +190,7 @@ def main() -> int:
                 for _ in range(options.rounds)]
             handshake = compare("Handshake, CPU ms", [pair[0] for pair in rounds], [pair[1] for pair in rounds])
             compare("Memory with all names in use, MiB", [one.memory_mib()], [many.memory_mib()])
-    return int(max(start, handshake) > TARGET)
+    return budget_code(options, max(start, handshake) <= TARGET)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ Run it as root, with the program built and PostgreSQL installed. It takes about 
 
 A tenth of the domains have a tenant each, and one large tenant has the rest. The script logs in as the host's
 administrator, as the large tenant's administrator and as a user. It follows the links of their pages, and adds searches
-that find nothing, which are the slowest. The exit code is 1 if a page's median is above 100 ms.
+that find nothing, which are the slowest. --check fails if a page's median is above 100 ms.
 """
 import argparse
 import contextlib
@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import Any
 
 import scale
+from rig.report import add_check, budget_code
 
 # These scripts have no type annotations.
 imap: Any = importlib.import_module("imap")
@@ -161,10 +162,11 @@ def main() -> int:
     parser.add_argument("--domains", type=int, default=10_000, help="the number of domains, at least 10")
     parser.add_argument("--only", choices=["SQLite", "PostgreSQL"], help="measure only this store")
     parser.add_argument("--program", default=imap.PROGRAM, help="measure another build of mailcluster")
+    add_check(parser)
     options = parser.parse_args()
     imap.PROGRAM = os.path.abspath(options.program)
     results = [measure(store, options) for store in ([options.only] if options.only else ["SQLite", "PostgreSQL"])]
-    return 0 if all(results) else 1
+    return budget_code(options, all(results))
 
 
 if __name__ == "__main__":

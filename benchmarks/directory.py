@@ -6,7 +6,7 @@
 It needs slapd and openssl, and takes about a minute. Each user has a further address, and each 100 users have a group.
 The small directory has a tenth of the users. Per user, a sync of the large one may cost at most 1.5 times as much CPU.
 A sync without changes may write only its own status, and a delivery meanwhile may take at most two seconds.
-The exit code is 1 if a limit is exceeded.
+--check fails if a limit is exceeded.
 """
 import argparse
 import concurrent.futures
@@ -23,6 +23,8 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
+
+from rig.report import add_check, budget_code
 
 PROGRAM = Path(__file__).resolve().parent.parent / "src/Frontend/bin/Release/net10.0/mailcluster"
 RATIO_MAX = 1.5
@@ -189,6 +191,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--users", type=int, default=50_000)
     parser.add_argument("--program", default=str(PROGRAM))
+    add_check(parser)
     arguments = parser.parse_args()
     sizes = {"warmup": arguments.users // 10, "small": arguments.users // 10, "large": arguments.users}
     runs = measure(arguments.program, sizes)
@@ -204,12 +207,14 @@ def main() -> int:
                   f"| {run.written_kib:,} | {f'{run.longest_delivery:.2f}' if run.longest_delivery else ''} |")
             if run.longest_delivery > WAIT_SECONDS_MAX:
                 faults.append(f"{kind}: a delivery took {run.longest_delivery:.1f} s")
-            if kind == "no changes" and (run.changes or run.written_kib > STATUS_KIB_MAX):
-                faults.append(f"{kind}: {run.changes} changes and {run.written_kib} KiB were written")
+            if kind == "no changes" and run.changes:
+                raise SystemExit(f"The sync of an unchanged directory made {run.changes} changes.")
+            if kind == "no changes" and run.written_kib > STATUS_KIB_MAX:
+                faults.append(f"{kind}: {run.written_kib} KiB were written")
         if cost["large"] > RATIO_MAX * cost["small"]:
             faults.append(f"{kind}: a user costs {cost['large'] / cost['small']:.1f} times as much in the large sync")
     print("\n".join(faults) or "All limits are met.")
-    return 1 if faults else 0
+    return budget_code(arguments, not faults)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ Run it as root, with the program built and PostgreSQL installed. It takes about 
 The first table shows the CPU time, of the node and its database together, for a delivery to an idle mailbox, for RCPT
 and for STATUS. The large case may cost at most twice as much as the small one. The second table shows each large
 command with the longest time that a delivery to another user took meanwhile, which may be at most two seconds.
-The exit code is 1 if a limit is exceeded. Messages are inserted with SQL, because delivering them would take too long.
+--check fails if a limit is exceeded. Messages are inserted with SQL, because delivering them would take too long.
 
 With --host, it compares a host of a million mailboxes with one of 100 instead, on PostgreSQL. Routine work may cost at
 most twice as much, and each statement that reads more than 10,000 rows is listed. That takes about ten minutes.
@@ -34,6 +34,8 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
+
+from rig.report import add_check, budget_code
 
 # These scripts have no type annotations.
 imap: Any = importlib.import_module("imap")
@@ -325,15 +327,16 @@ def main() -> int:
                         help="measure a host of this many mailboxes, a multiple of 100")
     parser.add_argument("--only", choices=["SQLite", "PostgreSQL"], help="measure only this store")
     parser.add_argument("--program", default=imap.PROGRAM, help="measure another build of mailcluster")
+    add_check(parser)
     options = parser.parse_args()
     imap.PROGRAM = os.path.abspath(options.program)
     if options.host is not None:
         if options.host <= 0 or options.host % 100:
             parser.error("--host needs a positive multiple of 100")
         import large_host  # it imports this module
-        return 0 if large_host.measure(options.host) else 1
+        return budget_code(options, large_host.measure(options.host))
     results = [measure(store, options) for store in ([options.only] if options.only else ["SQLite", "PostgreSQL"])]
-    return 0 if all(results) else 1
+    return budget_code(options, all(results))
 
 
 if __name__ == "__main__":

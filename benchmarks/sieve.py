@@ -4,7 +4,7 @@
   benchmarks/sieve.py [--messages 500] [--rounds 9] [--only SQLite|PostgreSQL|Dovecot]
 
 Run it as root, with the program built and with PostgreSQL, dovecot-lmtpd and dovecot-sieve installed. It takes about
-three minutes. The exit code is 1 if a script costs MailCluster more than 1.3 times a plain delivery.
+three minutes. --check fails if a script costs MailCluster more than 1.3 times a plain delivery.
 
 One client sends messages of 4 KiB with 16 header fields, one at a time, to three users in turns. The first has no
 script. For the second, no rule matches. For the third, the last rule files the message into a folder. The CPU time
@@ -26,6 +26,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import scale
+from rig.report import add_check, budget_code
 
 # These scripts have no type annotations.
 imap: Any = importlib.import_module("imap")
@@ -158,6 +159,7 @@ def main() -> int:
     parser.add_argument("--messages", type=int, default=500, help="for each user in each round")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--only", choices=("SQLite", "PostgreSQL", "Dovecot"))
+    add_check(parser)
     arguments = parser.parse_args()
     print("| server | no script | no rule matches | the last rule files |\n|---|---|---|---|")
     is_met = True
@@ -175,7 +177,7 @@ def main() -> int:
         print(f"| {name} | {costs[0]:,.0f} µs | {costs[1]:,.0f} µs ({ratios[0]:.2f} ×) "
               f"| {costs[2]:,.0f} µs ({ratios[1]:.2f} ×) |", flush=True)
         is_met &= name == "Dovecot" or max(ratios) <= RATIO_MAX
-    return 0 if is_met else 1
+    return budget_code(arguments, is_met)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
   benchmarks/storage.py [--messages 1100] [--runs 3] [--existing 27000] [--garage PATH] [--program PATH]
 
 Run it as root, with the program built, and with PostgreSQL and Garage installed ("./test.sh --group objects" installs
-both). It takes about three minutes. The exit code is 1 if a target is missed.
+both). It takes about three minutes. --check fails if a target is missed.
 
 Postfix with Dovecot (mdbox, zstd) and two one-node clusters receive the mix of mailmix.py in turns. Each message is
 then fetched by IMAP and compared. The mailboxes already hold --existing small messages, which are inserted in bulk.
@@ -27,6 +27,7 @@ from typing import NamedTuple
 import mailmix
 import scale
 import servers
+from rig.report import add_check, budget_code
 
 USERS = (1, 2, 3)
 WARM_UP_MESSAGES = 400
@@ -240,6 +241,7 @@ def main() -> int:
     parser.add_argument("--existing", type=int, default=27_000, help="messages in each mailbox at the start")
     parser.add_argument("--garage", default=os.path.expanduser("~/.cache/mailcluster/objects/bin/garage"))
     parser.add_argument("--program", default=servers.imap.PROGRAM, help="measure another build of mailcluster")
+    add_check(parser)
     options = parser.parse_args()
     if options.messages < 30 or options.runs < 1 or options.existing < 10:
         parser.error("at least 30 messages, one run and 10 existing messages are needed")
@@ -264,7 +266,7 @@ def main() -> int:
         for name in DATABASE, OBJECTS:
             results[name] |= measure_index(running[name], options.existing, messages[:3])
             results[name] |= measure_memory(running[name], generator)
-    return 0 if report(results) else 1
+    return budget_code(options, report(results))
 
 
 if __name__ == "__main__":
