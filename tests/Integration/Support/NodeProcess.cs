@@ -126,12 +126,6 @@ internal sealed class NodeProcess : IDisposable
             WorkingDirectory = settings.Workplace.Folder,
         };
 
-        // run-suite.sh turns this off. In the groups that keep the shipped JIT settings, a node profiles itself too.
-        if (!start.Environment.ContainsKey("DOTNET_TC_CallCountThreshold"))
-        {
-            start.Environment.Remove("DOTNET_TieredPGO");
-        }
-
         foreach ((string name, string value) in settings.Environment)
         {
             start.Environment[name] = value;
