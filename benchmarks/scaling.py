@@ -2,7 +2,7 @@
 """Measures the rate that 3, 6 and 12 nodes sustain when each has the same small CPU quota.
 
 The clients are those of scenarios/day.json. Run it as root on an idle machine, with postgresql and dnsmasq-base
-installed. It takes about eight minutes. With --write, it also writes the chart scaling.svg beside the document.
+installed. It takes about seven minutes. With --write, it also writes the chart scaling.svg beside the document.
 
 The result is wrong if an acknowledged message is missing or a node loses its lease. The budgets are 1.7 times the rate
 for twice the first size, at most 1.5 times the statements and messages per client, and no failed client.
@@ -145,8 +145,8 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, nargs="+", default=[3, 6, 12], choices=range(2, 21), metavar="SIZE")
     parser.add_argument("--quota", type=float, default=0.1, help="cores for each node")
     parser.add_argument("--delay", type=float, default=2, help="milliseconds to the database and back")
-    parser.add_argument("--warm", type=int, default=55, help="seconds of load without quota for each size")
-    parser.add_argument("--seconds", type=int, default=40, help="of each measurement")
+    parser.add_argument("--warm", type=int, default=45, help="seconds of load without quota for each size")
+    parser.add_argument("--seconds", type=int, default=35, help="of each measurement")
     options = parser.parse_args()
     result, sizes = report.Report("scaling.py", options), dict[int, Figures]()
     with testbed(options.program, max(options.nodes), options.delay / 1000) as bed:

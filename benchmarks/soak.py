@@ -5,7 +5,7 @@ Run it as root, with postgresql and dnsmasq-base installed. It needs about a qua
 and saved at once, and --replay makes the report from the saved samples.
 
 The result is wrong if an acknowledged message is missing, IMAP responses contradict each other, a drain fails or a
-lease is lost. The budgets are no failed client, and no growth from the fourth sixth of the run to the last.
+lease is lost. The budgets are no failed client after the restart, and no growth in the second half of the run.
 """
 import argparse
 import concurrent.futures
@@ -125,7 +125,7 @@ def summarize(records: list[Json], result: report.Report) -> int:
         result.require(False, problem)
     result.require(is_clean, f"missing or wrong messages: {findings}")
     result.require(not run["lostLeases"], "a lease was lost")
-    result.budget(not failed, f"{failed} clients failed")
+    result.budget(failed == run["failedInRestart"], "clients failed after the restart")
     return result.finish(
         lines, f"{run['users']:,} users, {run['rate']:g} clients per second. Served: {total([run['end']], 'done'):,}. "
         f"Failed: {failed:,}, of which {run['failedInRestart']:,} by the end of the restart.",

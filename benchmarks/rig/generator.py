@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from rig.nodes import Node
+from rig.nodes import HTTP_PORT, Node
 from rig.report import progress
 from rig.testbed import FIRST_SOURCE
 
@@ -41,7 +41,8 @@ class Generator:
         self.command = [nodes[0].cluster.program, "load", "--json"]
         self.ledger, self.output, self.position = folder / "ledger", folder / "output", 0
         (folder / "scenario").write_text(json.dumps(scenario | {"check": False, "targets": [
-            {name: f"127.0.0.1:{node.port(port)}" for name, port in PORTS.items()} for node in nodes]}))
+            {name: f"127.0.0.1:{node.port(port)}" for name, port in PORTS.items()}
+            | {"health": f"http://127.0.0.1:{node.port(HTTP_PORT)}/health/ready"} for node in nodes]}))
         with self.output.open("w") as output:
             self.process = subprocess.Popen(
                 [*self.command, folder / "scenario", "--ledger", self.ledger, "--source-first", FIRST_SOURCE],

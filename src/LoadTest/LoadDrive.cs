@@ -103,14 +103,7 @@ internal sealed class LoadDrive : WheelTimer
     public override void Fire()
     {
         var now = _run.Loop.Now;
-        var cpu = Environment.CpuUsage.TotalTime;
-        var lag = _arrivals.Count == 0 ? 0 : _arrivals.Max(timer => timer.TakeLag());
-        var busy = (cpu - _cpu).TotalNanoseconds / (now - _rowAt);
-        _second(new RunSecond(
-            (now - _origin) / 1e9, [.. _clients.Select(entry => entry.Meter.EndSecond())], _run.Connections,
-            Math.Max(busy, 0), lag / 1000, _serverCpu, _serverMemory));
-        _cpu = cpu;
-        _rowAt = now;
+        Sample(now - _rowAt);
         if (_run.Fault is { } fault)
         {
             _ended.TrySetException(fault);
@@ -120,6 +113,32 @@ internal sealed class LoadDrive : WheelTimer
         {
             _run.Loop.Wheel.Set(this, Due + Second > now ? Due + Second : now + Second);
         }
+    }
+
+    /// <param name="period">The nanoseconds over which the CPU time is averaged.</param>
+    private void Sample(long period)
+    {
+        var now = _run.Loop.Now;
+        var cpu = Environment.CpuUsage.TotalTime;
+        var lag = _arrivals.Count == 0 ? 0 : _arrivals.Max(timer => timer.TakeLag());
+        var busy = (cpu - _cpu).TotalNanoseconds / period;
+        _second(new RunSecond(
+            (now - _origin) / 1e9, [.. _clients.Select(entry => entry.Meter.EndSecond())], _run.Connections,
+            Math.Max(busy, 0), lag / 1000, _serverCpu, _serverMemory));
+        _cpu = cpu;
+        _rowAt = now;
+    }
+
+    /// <summary>Ends the run. Operations that ended after the last full second get a sample of their own.</summary>
+    private void End()
+    {
+        _run.Loop.Wheel.Clear(this);
+        if (_clients.Exists(static entry => entry.Meter.HasUnsampled))
+        {
+            Sample(Math.Max(Second, _run.Loop.Now - _rowAt));
+        }
+
+        _ended.TrySetResult();
     }
 
     private bool HasRoom() => _scenario.Concurrency == 0
@@ -158,7 +177,7 @@ internal sealed class LoadDrive : WheelTimer
 
             if (drive._run.Running == 0 || drive._run.Loop.Now > GraceEnds)
             {
-                drive._ended.TrySetResult();
+                drive.End();
                 return;
             }
 

@@ -81,7 +81,10 @@ public static class LoadRun
             await watch.ReadAsync(options.Time, beside.Token); // the baseline for measuring the run's CPU time
             events.Start();
             loop.Post(drive.Start);
-            watching = WatchAsync(options, loop, drive, watch, ledger, beside.Token);
+            var health = new HealthChecks(loop, targets, options.Time);
+            watching = Task.WhenAll(
+                WatchAsync(options, loop, drive, watch, ledger, beside.Token),
+                options.Scenario.FailsOver ? health.RunAsync(beside.Token) : Task.CompletedTask);
             hurting = chaos.RunAsync(
                 events.Add, (node, target) => loop.Post(() => targets.Replace(node, target)), beside.Token);
             await using (cancellationToken.Register(() => loop.Post(drive.Stop)))

@@ -101,6 +101,42 @@ public sealed class MailClientTests : IDisposable
             server.Lines.Where(line => line[..4] is not ("USER" or "PASS")).Take(9));
     }
 
+    [Fact]
+    public async Task Target_that_is_not_ready_gets_no_more_clients()
+    {
+        using ScriptedServer ready = new("* OK", Imap), draining = new("* OK", Imap);
+        using ScriptedServer health = new(
+            null, line => line.Length == 0 ? "HTTP/1.0 503 Draining\r\nContent-Length: 0\r\n" : null);
+        bool IsAvoided() => ready.CountOf("LOGIN") > draining.CountOf("LOGIN") + 3;
+
+        await RunAsync(
+            """ "kind": "sync", "arrivals": { "rate": 20 } """, [draining, ready], _ => IsAvoided(),
+            new Uri($"http://{health.Endpoint}/ready"));
+
+        Assert.True(IsAvoided());
+    }
+
+    [Fact]
+    public async Task Operation_that_ends_after_the_last_full_second_is_in_the_samples()
+    {
+        var hasEnded = false;
+        using ScriptedServer server = new("+OK", _ => null);
+
+        var result = await RunAsync(""" "kind": "poll", "arrivals": { "rate": 100 } """, [server], _ =>
+        {
+            if (!hasEnded && server.CountOf("USER") > 0)
+            {
+                hasEnded = true;
+                server.Stop("");
+            }
+
+            return hasEnded;
+        });
+
+        Assert.NotEqual(0, result.Operations[0].Failed);
+        Assert.Equal(result.Operations[0].Failed, result.Seconds.Sum(second => second.Operations[0].Failed));
+    }
+
     private static string Imap(string line) =>
         line.EndsWith("IDLE", StringComparison.Ordinal) ? "+ idling\r\n* 2 EXISTS" : "a OK";
 
@@ -110,7 +146,8 @@ public sealed class MailClientTests : IDisposable
         return $"* {number} FETCH (UID {uid} BODY[] {{{text.Length}}}\r\n{text})\r\n";
     }
 
-    private async Task<LoadResult> RunAsync(string client, ScriptedServer[] servers, Func<OperationSecond, bool> isOver)
+    private async Task<LoadResult> RunAsync(
+        string client, ScriptedServer[] servers, Func<OperationSecond, bool> isOver, Uri? healthOfFirst = null)
     {
         var scenario = ScenarioFile.Parse($$"""
             {
@@ -124,7 +161,10 @@ public sealed class MailClientTests : IDisposable
         {
             Scenario = scenario with
             {
-                Targets = [.. servers.Select(server => new Target { Imap = server.Endpoint, Pop3 = server.Endpoint })],
+                Targets = [.. servers.Select((server, index) => new Target
+                {
+                    Imap = server.Endpoint, Pop3 = server.Endpoint, Health = index == 0 ? healthOfFirst : null,
+                })],
             },
             LedgerPath = LedgerPath,
             Second = second =>

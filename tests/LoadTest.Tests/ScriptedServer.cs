@@ -10,10 +10,10 @@ internal sealed class ScriptedServer : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentQueue<Socket> _sockets = new();
-    private readonly string _greeting;
-    private readonly Func<string, string> _answer;
+    private readonly string? _greeting;
+    private readonly Func<string, string?> _answer;
 
-    public ScriptedServer(string greeting, Func<string, string> answer)
+    public ScriptedServer(string? greeting, Func<string, string?> answer)
     {
         (_greeting, _answer) = (greeting, answer);
         _listener.Start();
@@ -44,6 +44,8 @@ internal sealed class ScriptedServer : IDisposable
         _listener.Dispose();
     }
 
+    private static byte[] LineOf(string? text) => text is null ? [] : Encoding.ASCII.GetBytes($"{text}\r\n");
+
     private async Task AcceptAsync()
     {
         try
@@ -67,11 +69,11 @@ internal sealed class ScriptedServer : IDisposable
         {
             await using var stream = new NetworkStream(socket);
             using var reader = new StreamReader(stream);
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"{_greeting}\r\n"));
+            await stream.WriteAsync(LineOf(_greeting));
             while (await reader.ReadLineAsync() is { } line)
             {
                 Lines.Enqueue(line);
-                await stream.WriteAsync(Encoding.ASCII.GetBytes($"{_answer(line)}\r\n"));
+                await stream.WriteAsync(LineOf(_answer(line)));
             }
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)

@@ -60,7 +60,8 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         }
 
         terminal.Line("");
-        ShowTotals([.. result.Operations.Select(operation => Cells(operation, result.Seconds.Count))]);
+        var seconds = result.Seconds.Count == 0 ? 0 : result.Seconds[^1].At;
+        ShowTotals([.. result.Operations.Select(operation => Cells(operation, seconds))]);
         foreach (var reason in result.Reasons.Take(20))
         {
             terminal.Line(string.Create(
@@ -212,11 +213,11 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         : string.Create(CultureInfo.InvariantCulture,
             $"; server {second.ServerCpu * 100:0} %, {second.ServerMemory / 1048576.0:0} MiB");
 
-    private static string[] Cells(OperationTotal operation, int seconds) =>
+    private static string[] Cells(OperationTotal operation, double seconds) =>
     [
         operation.Client, Whole(operation.Arrived), Whole(operation.Done), Whole(operation.Failed),
         Whole(operation.LeftOver + operation.NotBegun),
-        (operation.Done / (double)Math.Max(1, seconds)).ToString("0.0", CultureInfo.InvariantCulture),
+        (operation.Done / Math.Max(1, seconds)).ToString("0.0", CultureInfo.InvariantCulture),
         Milliseconds(operation.Latency.Percentile(0.5)), Milliseconds(operation.Latency.Percentile(0.99)),
         Milliseconds(operation.Latency.Percentile(0.999)), Milliseconds(operation.Latency.Max),
     ];

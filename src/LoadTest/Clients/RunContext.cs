@@ -136,9 +136,14 @@ internal sealed class TargetSet
 
     public IReadOnlyList<TargetAddresses> All => _targets;
 
+    /// <summary>Returns the ready targets in turn, or all of them if none is ready.</summary>
     public TargetAddresses Next()
     {
-        _next = _next + 1 >= _targets.Length ? 0 : _next + 1;
+        do
+        {
+            _next = _next + 1 >= _targets.Length ? 0 : _next + 1;
+        }
+        while (!_targets[_next].IsReady && Array.Exists(_targets, static target => target.IsReady));
         return _targets[_next];
     }
 
@@ -160,6 +165,8 @@ internal sealed class TargetSet
 internal sealed class TargetAddresses(Target target)
 {
     public Target Target => target;
+
+    public bool IsReady { get; set; } = true;
 
     public SocketAddress? Smtp { get; } = target.Smtp?.Serialize();
 

@@ -33,6 +33,8 @@ internal sealed class OperationMeter(string name)
 
     public int InFlight { get; private set; }
 
+    public bool HasUnsampled => DoneCount != _doneBefore || FailedCount != _failedBefore || Arrived != _begunBefore;
+
     public void Arrive() => Arrived++;
 
     /// <summary>Starts an operation. At the concurrency limit, counts it as not begun and returns false.</summary>

@@ -20,7 +20,7 @@ public sealed record Scenario
     /// <summary>False skips the ledger check, for a server that discards mail.</summary>
     public bool Checks { get; init; } = true;
 
-    /// <summary>True if a client that cannot connect tries the other targets, as a load balancer would.</summary>
+    /// <summary>True if clients avoid targets that are down or not ready, as with a load balancer.</summary>
     public bool FailsOver { get; init; }
 
     /// <summary>Arrivals are skipped while this many operations are in progress; 0 means no limit.</summary>
@@ -55,6 +55,9 @@ public sealed record Target
     public IPEndPoint? Imaps { get; init; }
 
     public Uri? Admin { get; init; }
+
+    /// <summary>The URL that a scenario with failover checks. Null means /health/ready of the admin API.</summary>
+    public Uri? Health { get; init; }
 }
 
 /// <param name="Tenants">

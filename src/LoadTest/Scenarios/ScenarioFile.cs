@@ -95,15 +95,20 @@ public static class ScenarioFile
         return scenario;
     }
 
-    private static Target ReadTarget(ObjectReader target)
+    private static Uri? ReadUrl(ObjectReader target, string key)
     {
-        var admin = target.Text("admin", "");
+        var text = target.Text(key, "");
         Uri? address = null;
-        if (admin.Length > 0 && (!Uri.TryCreate(admin, UriKind.Absolute, out address) || address.Scheme != "http"))
+        if (text.Length > 0 && (!Uri.TryCreate(text, UriKind.Absolute, out address) || address.Scheme != "http"))
         {
-            target.Fault("admin", $"must be a URL, such as \"http://127.0.0.1:8080\", not \"{admin}\"");
+            target.Fault(key, $"must be a URL, such as \"http://127.0.0.1:8080\", not \"{text}\"");
         }
 
+        return address;
+    }
+
+    private static Target ReadTarget(ObjectReader target)
+    {
         var read = new Target
         {
             Smtp = target.Endpoint("smtp"),
@@ -113,7 +118,8 @@ public static class ScenarioFile
             Pop3s = target.Endpoint("pop3s"),
             Imap = target.Endpoint("imap"),
             Imaps = target.Endpoint("imaps"),
-            Admin = address,
+            Admin = ReadUrl(target, "admin"),
+            Health = ReadUrl(target, "health"),
         };
         target.End();
         return read;

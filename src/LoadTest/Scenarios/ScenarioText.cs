@@ -22,7 +22,7 @@ public static class ScenarioText
 
         if (scenario.FailsOver)
         {
-            yield return "A client that cannot connect tries the other targets.";
+            yield return "Clients avoid targets that are down or not ready.";
         }
 
         if (scenario.Concurrency > 0)
