@@ -51,7 +51,8 @@ def mail_rows(storm: list[Json], result: report.Report) -> dict[str, str]:
 
 def measure(bed: Testbed, sessions: int, seconds_max: float, result: report.Report) -> dict[str, str]:
     victim, *survivors = bed.grow(NODES)  # the oldest node also runs the shard coordinator
-    scenario = shipped("storm") | {"duration": "24h", "users": bed.add_users("storm", sessions // SESSIONS_PER_USER)}
+    scenario = shipped("storm")
+    scenario |= {"duration": "24h", "users": bed.add_users("storm", sessions // SESSIONS_PER_USER)}
     scenario["clients"][0]["count"] = sessions
     empty = Meter(bed.cluster.pids).resident_mib()
     with generator(bed.nodes, scenario) as load:
