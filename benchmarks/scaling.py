@@ -44,9 +44,9 @@ class Figures(NamedTuple):
 
     @property
     def limit(self) -> str:
-        if self.machine_busy > MACHINE_BUSY_MAX:
-            return "the machine"
-        return "the nodes" if self.busiest_quota_used >= QUOTA_USED_MIN else "latency"
+        if self.quota_used >= QUOTA_USED_MIN:
+            return "the nodes"
+        return "the machine" if self.machine_busy > MACHINE_BUSY_MAX else "latency or uneven load"
 
 
 def closed_loop(users: Json, clients: int, cores: float, seconds: int) -> Json:
