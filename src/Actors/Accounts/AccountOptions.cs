@@ -38,16 +38,16 @@ public sealed record AccountOptions
     public bool ForwardsElsewhere { get; init; }
 
     /// <summary>
-    /// The number of cached successful logins. The default is 100,000 (about 15 MB). A polling client then needs the
-    /// slow password hash only once, and a fast hash after that.
+    /// The number of cached successful logins. The default is 1,000,000, at about 100 bytes for each that is in use. A
+    /// polling client then needs the slow password hash only once, and a fast hash after that.
     /// </summary>
-    public int PasswordCacheEntries { get; init; } = 100_000;
+    public int PasswordCacheEntries { get; init; } = 1_000_000;
 
     /// <summary>
-    /// How long a successful login is cached. The default of 10 minutes exceeds the usual polling interval. Zero
-    /// disables the cache.
+    /// How long a successful login stays cached after its last use. The default of a week covers a client that is off
+    /// for a weekend, or seldom reaches this node. Zero disables the cache.
     /// </summary>
-    public TimeSpan PasswordLifetime { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan PasswordLifetime { get; init; } = TimeSpan.FromDays(7);
 
     /// <summary>
     /// The number of passwords hashed concurrently, each on a dedicated thread. The default is the number of CPU cores.
@@ -55,10 +55,10 @@ public sealed record AccountOptions
     public int DerivationsMax { get; init; } = Environment.ProcessorCount;
 
     /// <summary>
-    /// The maximum number of passwords waiting to be hashed. Further logins fail temporarily. The default of 1024 is
-    /// about one second of work for one core.
+    /// The maximum number of passwords waiting to be hashed. Further logins fail temporarily. The default of 4096 is
+    /// at most 20 seconds of work for one core, and holds the clients that reconnect after another node has failed.
     /// </summary>
-    public int DerivationQueueMax { get; init; } = 1024;
+    public int DerivationQueueMax { get; init; } = 4096;
 
     /// <summary>
     /// The PBKDF2 iteration count for new passwords and decoy credentials. The default of 4096 is the minimum in RFC

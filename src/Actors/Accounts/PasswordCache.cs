@@ -8,7 +8,8 @@ namespace MailCluster.Actors.Accounts;
 /// <summary>
 /// Caches recently verified passwords as HMAC-SHA-256 digests. The HMAC key exists only in this process's memory, so
 /// the digests are useless without it and nothing outlives the process. There is one entry per password of an account.
-/// It is bound to the credential version, so a change of password or state invalidates it immediately.
+/// It is bound to the credential version, so a change of password or state invalidates it immediately. It is also bound
+/// to the stored credential, because a restored database can use a version again.
 /// </summary>
 internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvider time)
 {
@@ -20,12 +21,14 @@ internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvi
     private readonly BoundedCache<(AccountId Account, int? AppPassword), Success> _successes =
         new(entriesMax, lifetime, time);
 
+    /// <summary>Each hit restarts the entry's lifetime. Only for passwords whose changes this host sees.</summary>
+    public bool IsRenewedByUse { get; init; }
+
     /// <param name="appPassword">The number of the app password that matched, or null for the main password.</param>
     public bool Contains(AccountRecord account, string password, out int? appPassword)
     {
         appPassword = null;
-        Span<byte> digest = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        Hash(account, password, digest);
+        var digest = Hash(account, password);
         if (IsKnown(account, null, digest))
         {
             return true;
@@ -47,18 +50,27 @@ internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvi
     {
         if (lifetime > TimeSpan.Zero)
         {
-            var digest = new byte[HMACSHA256.HashSizeInBytes];
-            Hash(account, password, digest);
-            _successes.Set((account.Id, appPassword), new Success(account.CredentialVersion, digest));
+            _successes.Set((account.Id, appPassword), new(StoredStamp(account, appPassword), Hash(account, password)));
         }
     }
 
-    private bool IsKnown(AccountRecord account, int? appPassword, ReadOnlySpan<byte> digest) =>
-        _successes.TryGet((account.Id, appPassword), out var success)
-        && success.CredentialVersion == account.CredentialVersion
-        && CryptographicOperations.FixedTimeEquals(digest, success.Digest);
+    private static long StoredStamp(AccountRecord account, int? appPassword) => appPassword is null
+        ? account.PasswordStamp.Digest
+        : BitConverter.ToInt64(account.AppPasswords.First(one => one.Number == appPassword).Keys.StoredKey.AsSpan());
 
-    private void Hash(AccountRecord account, string password, Span<byte> digest)
+    private bool IsKnown(AccountRecord account, int? appPassword, Digest digest)
+    {
+        var isKnown = _successes.TryGet((account.Id, appPassword), out var success)
+            && success.Digest.FixedTimeEquals(digest) && success.StoredStamp == StoredStamp(account, appPassword);
+        if (isKnown && IsRenewedByUse)
+        {
+            _successes.Set((account.Id, appPassword), success);
+        }
+
+        return isKnown;
+    }
+
+    private Digest Hash(AccountRecord account, string password)
     {
         const int Prefix = 2 * sizeof(long);
         var octetsMax = Prefix + Encoding.UTF8.GetMaxByteCount(password.Length);
@@ -66,9 +78,17 @@ internal sealed class PasswordCache(int entriesMax, TimeSpan lifetime, TimeProvi
         BitConverter.TryWriteBytes(text, account.Id.Value);
         BitConverter.TryWriteBytes(text[sizeof(long)..], account.CredentialVersion);
         var octets = Prefix + Encoding.UTF8.GetBytes(password, text[Prefix..]);
+        Span<byte> digest = stackalloc byte[HMACSHA256.HashSizeInBytes];
         HMACSHA256.HashData(_key, text[..octets], digest);
         CryptographicOperations.ZeroMemory(text);
+        return new(BitConverter.ToInt64(digest), BitConverter.ToInt64(digest[sizeof(long)..]));
     }
 
-    private readonly record struct Success(long CredentialVersion, byte[] Digest);
+    private readonly record struct Success(long StoredStamp, Digest Digest);
+
+    /// <summary>The first 128 bits of the HMAC (RFC 2104 §5). An entry thus needs no object of its own.</summary>
+    private readonly record struct Digest(long First, long Second)
+    {
+        public bool FixedTimeEquals(Digest other) => ((First ^ other.First) | (Second ^ other.Second)) == 0;
+    }
 }

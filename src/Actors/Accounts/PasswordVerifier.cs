@@ -14,6 +14,8 @@ namespace MailCluster.Actors.Accounts;
 /// </summary>
 public sealed class PasswordVerifier : IDisposable
 {
+    private const int LargeQueueMax = 1024;
+
     private static readonly SaslAnswer Refused = new SaslAnswer.PasswordRefused();
     private static readonly SaslAnswer Unavailable = new SaslAnswer.Unavailable();
 
@@ -36,9 +38,9 @@ public sealed class PasswordVerifier : IDisposable
         _metrics = metrics;
         _time = time;
         _lane = new WorkLane("derivation", options.DerivationsMax, options.DerivationQueueMax);
-        _largeLane = new WorkLane("large derivation", 1, options.DerivationQueueMax);
+        _largeLane = new WorkLane("large derivation", 1, Math.Min(options.DerivationQueueMax, LargeQueueMax));
         _iterations = options.Iterations;
-        _recent = new PasswordCache(options.PasswordCacheEntries, options.PasswordLifetime, time);
+        _recent = new(options.PasswordCacheEntries, options.PasswordLifetime, time) { IsRenewedByUse = true };
         _decoys = new DecoyKeys(options.Iterations, options.DecoySecret);
         _realms = options.Realms;
     }

@@ -53,9 +53,10 @@ public sealed record LogonOptions(
             reader.Number("ScramIterations", 4096, 4096, 10_000_000,
                 "The number of PBKDF2 iterations for new passwords. RFC 7677 §4 asks for at least 4096. Stored "
                 + "passwords keep the count that they were hashed with."),
-            reader.Number("MaxCachedLogons", 100_000, 0, 16_777_216,
+            reader.Number("MaxCachedLogons", 1_000_000, 0, 16_777_216,
                 "How many recent successful logins are cached, each as a keyed hash. The cache avoids running PBKDF2 "
-                + "every time that a client polls. 0 disables it."),
+                + "every time that a client polls. An entry takes about 100 bytes, and lasts until the password "
+                + "changes or is unused for a week. 0 disables the cache."),
             reader.OptionalText("NtlmUserFile",
                 "The user file for gss-ntlmssp, with one DOMAIN:user:password per line. NTLM needs the plaintext "
                 + "password. The file is read at each login. Give it mode 0600: anyone who can write to it can log in "

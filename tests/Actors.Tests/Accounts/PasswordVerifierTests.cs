@@ -41,9 +41,51 @@ public sealed class PasswordVerifierTests : IDisposable
         Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync("ALICE@example.test", "secret"));
         Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync("alice", "secret"));
         Assert.Equal(1, _derivations.Count);
-        _scheduler.Advance(TimeSpan.FromMinutes(10));
+    }
+
+    [Fact]
+    public async Task A_cached_password_lasts_until_it_is_unused_for_a_week()
+    {
+        for (var visit = 0; visit < 5; visit++)
+        {
+            Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync(Alice, "secret"));
+            _scheduler.Advance(TimeSpan.FromDays(6));
+        }
+
+        Assert.Equal(1, _derivations.Count);
+        Assert.IsType<SaslAnswer.PasswordRefused>(await CheckAsync(Alice, "wrong"));
+        _scheduler.Advance(TimeSpan.FromDays(1));
         Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync(Alice, "secret"));
-        Assert.Equal(2, _derivations.Count);
+        Assert.Equal(3, _derivations.Count);
+    }
+
+    /// <summary>A tenant's suspension and switches, and a restored database, leave the version as it is.</summary>
+    [Fact]
+    public async Task A_cached_password_follows_changes_that_keep_the_credential_version()
+    {
+        await CheckAsync(Alice, "secret");
+        _store.Change(Alice, account => account with { SwitchedOff = UserSwitches.Sending });
+        var accepted = Assert.IsType<SaslAnswer.PasswordAccepted>(await CheckAsync(Alice, "secret"));
+        Assert.Equal(UserSwitches.Sending, accepted.Identity.SwitchedOff);
+        Assert.Equal(1, _derivations.Count);
+
+        _store.Change(Alice, account => account with { Suspended = true });
+        Assert.IsType<SaslAnswer.PasswordRefused>(await CheckAsync(Alice, "secret"));
+        _store.Change(Alice, account => account with { Suspended = false, Keys = OtherKeys });
+        Assert.IsType<SaslAnswer.PasswordRefused>(await CheckAsync(Alice, "secret"));
+    }
+
+    [Fact]
+    public async Task The_cache_for_directory_passwords_expires_despite_use()
+    {
+        var account = (await _directory.FindLoginAsync(Alice, CancellationToken.None))!;
+        var cache = new PasswordCache(10, TimeSpan.FromMinutes(2), _scheduler.Time);
+        cache.Add(account, "secret", null);
+
+        _scheduler.Advance(TimeSpan.FromMinutes(1));
+        Assert.True(cache.Contains(account, "secret", out _));
+        _scheduler.Advance(TimeSpan.FromMinutes(1));
+        Assert.False(cache.Contains(account, "secret", out _));
     }
 
     [Theory]
