@@ -254,6 +254,8 @@ internal static class Composition
         {
             HashSecret = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Logons = LogonLimitsOf(options.Accounts),
+            // On a single node, a late answer only means that the CPU is busy, which is no reason to refuse a client.
+            AskDeadline = cluster is null ? TimeSpan.FromSeconds(30) : new SourceLimitOptions().AskDeadline,
         });
         services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
@@ -349,9 +351,10 @@ internal static class Composition
     private static void AddEdge(IServiceCollection services, MailClusterOptions options)
     {
         var disk = new DriveInfo(options.Node.DataDirectory);
+        TimeSpan? lease = options.Store.Kind == StoreKind.Sqlite ? null : options.Cluster.LeaseDuration;
         services.AddSingleton(provider => new ResourceWatch(
             options.BackPressure,
-            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), ProcessHeaps.Release,
+            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), () => ProcessHeaps.ReleaseNearLimit(lease),
             "/", provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>()));
         services.AddSingleton(options.BackPressure).AddSingleton<OverloadGate>().AddSingleton<ConnectionAdmission>();

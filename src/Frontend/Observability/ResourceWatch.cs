@@ -33,6 +33,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     private ResourceReading _reading = new(null, 0, null, []);
     private ResourceLevel _level;
     private ReleasePace _pace;
+    private long _readingsWithinLimits;
     private long _releases;
     private volatile string? _why;
 
@@ -75,7 +76,8 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         }
 
         var before = _level;
-        _level = before.Next(_reading, _thresholds);
+        _readingsWithinLimits = ResourceLevel.ExceedsMemory(_reading, _thresholds) ? 0 : _readingsWithinLimits + 1;
+        _level = before.Next(_reading, _thresholds).Settled(_readingsWithinLimits);
         _why = _level.IsShort ? Describe() : null;
         if (_level.IsShort && !before.IsShort)
         {

@@ -62,12 +62,24 @@ public readonly record struct ResourceLevel(bool IsDiskShort, bool IsProcessShor
 
     internal const int MemoryRecoveryPercent = 95;
 
+    private const int SettlingReadings = 5;
+
     public bool IsShort => IsDiskShort || IsProcessShort || IsMemoryShort;
 
     public ResourceLevel Next(ResourceReading reading, ResourceThresholds thresholds) => new(
         IsDiskLow(IsDiskShort, thresholds.FreeDisk(reading), thresholds.MinFreeDisk),
         IsHigh(IsProcessShort, reading.ProcessMemory, thresholds.ProcessMemory(reading)),
         IsAnyHigh(IsMemoryShort, reading.Memories));
+
+    internal static bool ExceedsMemory(ResourceReading reading, ResourceThresholds thresholds) =>
+        default(ResourceLevel).Next(reading, thresholds) is { IsProcessShort: true } or { IsMemoryShort: true };
+
+    /// <summary>
+    /// Ends a memory shortage once the use has stayed within the limits for a while. Otherwise a process whose usual
+    /// size is just below its limit would defer mail forever after one peak.
+    /// </summary>
+    internal ResourceLevel Settled(long readingsWithinLimits) =>
+        readingsWithinLimits >= SettlingReadings ? new(IsDiskShort, false, false) : this;
 
     private static bool IsDiskLow(bool wasLow, long? free, long wanted) =>
         free < wanted || (wasLow && free - wanted < wanted / MarginOfDisk);

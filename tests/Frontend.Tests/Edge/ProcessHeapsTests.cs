@@ -21,4 +21,16 @@ public sealed class ProcessHeapsTests
         Assert.Contains(false, paused);
         GC.KeepAlive(large);
     }
+
+    [Fact]
+    public void A_large_heap_is_collected_near_the_memory_limit()
+    {
+        var large = GC.AllocateUninitializedArray<byte>(300 * 1024 * 1024);
+        var before = GC.GetGCMemoryInfo(GCKind.FullBlocking).Index;
+
+        ProcessHeaps.ReleaseNearLimit(lease: null);
+
+        Assert.NotEqual(before, GC.GetGCMemoryInfo(GCKind.FullBlocking).Index);
+        GC.KeepAlive(large);
+    }
 }

@@ -113,6 +113,24 @@ public sealed class ResourceWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_process_that_stays_just_below_its_limit_after_a_peak_accepts_mail_again()
+    {
+        _files.Process(kibibytes: 70_000);
+        using var watch = Watch(maxProcessMemory: 64 * 1024 * 1024);
+        for (var peak = 0; peak < 2; peak++)
+        {
+            _files.Process(kibibytes: 70_000);
+            _scheduler.Advance(ResourceWatch.LookInterval);
+            _files.Process(kibibytes: 65_000);
+            _scheduler.Advance(ResourceWatch.LookInterval * 4);
+            Assert.True(watch.IsShort);
+        }
+
+        _scheduler.Advance(ResourceWatch.LookInterval);
+        Assert.False(watch.IsShort);
+    }
+
+    [Fact]
     public void Memory_reclamation_backs_off_while_it_does_not_help()
     {
         List<double> seconds = [];
@@ -200,7 +218,7 @@ public sealed class ResourceWatchTests : IDisposable
     [Trait("Requirement", "OXSMTP-EV-15")]
     public async Task A_node_that_sheds_connections_stays_ready_and_reports_it()
     {
-        await using var node = new RunningNode { Settings = { ["BackPressure:MaxTurnDelay"] = "00:00:00.05" } };
+        await using var node = new RunningNode { Settings = { ["BackPressure:MaxCommitDelay"] = "00:00:20" } };
         await node.InitializeAsync();
         using var client = new HttpClient { BaseAddress = node.Url };
         var gate = node.Node.Services.GetRequiredService<OverloadGate>();
@@ -208,8 +226,8 @@ public sealed class ResourceWatchTests : IDisposable
         string text;
         do
         {
-            // The delay must last for 200 ms before the node counts as overloaded.
-            gate.NoteTurn(TimeSpan.FromSeconds(1));
+            // The delay must last for a second before the node counts as overloaded.
+            gate.NoteCommit(TimeSpan.FromMinutes(1));
             text = await client.GetStringAsync("/health/ready", cancelled);
         }
         while (!text.Contains("are rejected", StringComparison.Ordinal));

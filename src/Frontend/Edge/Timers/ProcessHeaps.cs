@@ -17,6 +17,8 @@ internal static class ProcessHeaps
     /// </summary>
     private const long CompactedOctetsMax = 256 * 1024 * 1024;
 
+    private const long CompactedOctetsPerLeaseSecond = 100 * 1024 * 1024;
+
     /// <summary>
     /// Limits malloc to one arena per four cores. Call it before the first connection. By default glibc creates up to
     /// eight per core, and memory freed in one is not reused by another. An idle TLS connection then costs 58 KiB
@@ -29,9 +31,18 @@ internal static class ProcessHeaps
     /// Returns the free pages of both heaps to the system. Compacting the managed heap pauses all managed threads, so a
     /// large one is left to the runtime.
     /// </summary>
-    public static void Release()
+    public static void Release() => Release(CompactedOctetsMax);
+
+    /// <summary>
+    /// Also compacts a large heap, because a node that defers mail allocates too little for the runtime to collect it.
+    /// </summary>
+    /// <param name="lease">The cluster lease that the pause must not endanger, or null on a single node.</param>
+    public static void ReleaseNearLimit(TimeSpan? lease) => Release(lease is { TotalSeconds: var seconds }
+        ? Math.Max(CompactedOctetsMax, (long)(seconds * CompactedOctetsPerLeaseSecond)) : long.MaxValue);
+
+    private static void Release(long compactedOctetsMax)
     {
-        if (GC.GetTotalMemory(forceFullCollection: false) <= CompactedOctetsMax)
+        if (GC.GetTotalMemory(forceFullCollection: false) <= compactedOctetsMax)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
