@@ -8,6 +8,7 @@ as often. Prints for each phase what was done and refused and how long that took
 before, and the greatest resident set. Without --rate the capacity is found by short steps. Then the capacity and
 three times that follow each other in turns, since a machine that others share is not as fast in one minute as in the
 next: the median of what was done at three times, as a part of what was done just before, is the result.
+Last, the node is restarted, and gets 85% of the capacity while its code and caches are cold.
 """
 import argparse, json, os, re, shutil, statistics, subprocess, tempfile, threading, time, urllib.request
 from node import HZ
@@ -81,9 +82,20 @@ class ServedNode:
             key, value = setting.split("=", 1)
             environment["MailCluster__" + key.replace(":", "__")] = value
         pin = [] if core is None else ["taskset", "-c", str(core)]
-        self.process = subprocess.Popen(
-            [*pin, os.path.join(tree, BUILT), "serve", "--config", self.path("conf.json"), "--ready-file", self.ready],
-            env=environment, stdout=open(self.path("log"), "w"), stderr=subprocess.STDOUT, preexec_fn=self.share.enter)
+        self.command = [*pin, os.path.join(tree, BUILT), "serve", "--config", self.path("conf.json"), "--ready-file", self.ready]
+        self.environment = environment
+        self.start()
+
+    def restart(self):
+        self.process.terminate()
+        self.process.wait()
+        if os.path.exists(self.ready):
+            os.remove(self.ready)
+        self.start()
+
+    def start(self):
+        self.process = subprocess.Popen(self.command, env=self.environment, stdout=open(self.path("log"), "w"),
+                                        stderr=subprocess.STDOUT, preexec_fn=self.share.enter)
         while not os.path.exists(self.ready):
             if self.process.poll() is not None:
                 raise SystemExit(open(self.path("log")).read())
@@ -110,7 +122,7 @@ class ServedNode:
         return {labels: float(value) for labels, value
                 in re.findall(rf"^{name}(?:_total)?\{{(.*?)\}} (\S+)", self.metrics(), re.M)}
 
-    def load(self, clients, seconds, users=1000, tenants=10, seed=1, check=False, core=1):
+    def load(self, clients, seconds, users=100, tenants=10, seed=1, check=False, core=1):
         """Plays clients for some time; the rows of its seconds, and its end."""
         scenario = {
             "name": "bench", "duration": f"{seconds}s", "check": check, "seed": seed,
@@ -180,23 +192,24 @@ def done(second, costs):
     return sum(row(second, name)["done"] * costs[name] for name in SHARES)
 
 
-def costs_of(node, seconds):
+def costs_of(node, seconds, rate):
     """CPU seconds of one operation of each kind, alone and at a rate that is no trouble; of two turns."""
     spent, count = dict.fromkeys(SHARES, 0), dict.fromkeys(SHARES, 0)
-    for turn in range(3):
-        for column, name in enumerate(SHARES):
-            rows, _ = node.load(plans([(seconds, *[200 if column == other else 0 for other in range(3)])]), seconds)
-            if turn > 0:  # passwords are derived once
-                middle = [each for each in rows[1:seconds] if "serverCpu" in each]  # not while a node answers late
-                spent[name] += sum(each["serverCpu"] for each in middle)
-                count[name] += sum(row(each, name)["done"] for each in middle)
+    turns = 2 * list(SHARES)
+    rows, _ = node.load(plans([(seconds, *[rate if name == other else 0 for other in SHARES]) for name in turns]),
+                        len(turns) * seconds)
+    for turn, name in enumerate(turns):
+        # A second has no CPU time while a node answers late.
+        middle = [each for each in rows[turn * seconds + 1:(turn + 1) * seconds] if "serverCpu" in each]
+        spent[name] += sum(each["serverCpu"] for each in middle)
+        count[name] += sum(row(each, name)["done"] for each in middle)
     return {name: spent[name] / max(1, count[name]) for name in SHARES}
 
 
 def capacity(node, costs, seconds, part):
     """The rate of the mix that is still done, by steps of a tenth."""
     per_second = sum(SHARES[name] * costs[name] for name in SHARES)
-    rate, best, fails = 0.6 * part / per_second, 0, 0
+    rate, best, fails = 0.9 * part / per_second, 0, 0
     while True:
         seconds_, end = node.load(plans([(seconds, *mix(rate))]), seconds)
         middle = seconds_[1:seconds]
@@ -281,10 +294,11 @@ def main():
                          "room for three times that, and what else the machine does has less of a say (as root)")
     options.add_argument("--rows", action="store_true", help="prints each second")
     options.add_argument("--tree", default=TREE, help="another version of the program, built")
+    options.add_argument("--check", action="store_true", help="exit with 3 if a budget is missed")
     given = options.parse_args()
     with ServedNode(given.config, quota=given.quota, tree=given.tree) as node:
-        node.load(plans([(40, *mix(600 * (given.quota or 1)))]), 40)  # until it is compiled
-        costs = costs_of(node, 6)
+        node.load(plans([(40, *mix(200 * (given.quota or 1)))]), 40)  # until it is compiled
+        costs = costs_of(node, 6, 80 * (given.quota or 1))
         print("CPU seconds per 1000:", ", ".join(f"{name} {cost * 1000:.2f}" for name, cost in costs.items()))
         rate = given.rate or capacity(node, costs, 6, given.quota or 1)
         print(f"capacity: {rate:,.0f} a second")
@@ -310,12 +324,25 @@ def main():
               f"(before: {watch.rows[0]:.0f}); {cpu:.0%} of a core over the run")
         for reason in end["reasons"]:
             print(f"  {reason['client']} {reason['stage']} {reason['reason']}: {reason['count']}")
-        compare(node, mix(rate), much, costs, given)
+        full = sum(count * costs[name] for name, count in zip(SHARES, mix(rate)))
+        goodput = statistics.mean(done(each, costs) for each in second[len(second) // 2:]) / full
+        print(f"work of use in the second half of the overload: {goodput:.0%} of the capacity")
+        print("last failure after the overload: second",
+              max((at for at, each in enumerate(third, 1) if any(row(each, name)["failed"] for name in SHARES)), default=0))
+        if given.turns:
+            compare(node, mix(rate), much, costs, given)
         for name in ("mailcluster_edge_connections_shed", "mailcluster_edge_connections_refused"):
             for labels, value in node.counters(name).items():
                 print(f"  {name}{{{labels}}} {value:.0f}")
         for bottleneck in end["bottlenecks"]:
             print("  generator:", bottleneck)
+        node.restart()
+        seconds, end = node.load(plans([(2 * phase, *calm)]), 2 * phase)
+        show("once, after a restart", seconds, costs)
+        print("failed after the restart:", sum(reason["count"] for reason in end["reasons"]))
+        refuses = end["reasons"] or any(row(each, name)["failed"] for each in first for name in SHARES)
+        if given.check and (refuses or goodput < 0.85 or recovery(first, third, costs) not in range(11)):
+            raise SystemExit(3)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@ using MailCluster.Admin.Reload;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Restores;
 using MailCluster.Admin.Sessions;
+using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Reload;
@@ -16,6 +17,9 @@ internal static class ManagementServices
     {
         services.AddSingleton(provider => new NodeQuestions(options.Node.Name, provider));
         services.AddKeyedSingleton<INodeAnswerer, OpenSessions>(SessionQuestion.Kind);
+        services.AddSingleton<SessionRebalancer>().AddJobs<SessionRebalancer>(static sessions => sessions.CreateJobs());
+        services.AddKeyedSingleton<INodeAnswerer>(
+            SessionRebalancer.Kind, static (provider, _) => provider.GetRequiredService<SessionRebalancer>());
         services.AddSingleton(_ => new RoutedTenants(RoutedTenantsOf(options)));
         services.AddSingleton<RunningSettings>().AddSingleton<ConfigurationReload>()
             .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigurationReload>());

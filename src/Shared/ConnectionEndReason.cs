@@ -56,4 +56,7 @@ public enum ConnectionEndReason
 
     /// <summary>The session used another user's mailbox, and the store was unavailable to check its rights.</summary>
     AccessUnchecked,
+
+    /// <summary>An idle IMAP session was closed so that its client reconnects to a node with fewer sessions.</summary>
+    Rebalanced,
 }

@@ -4,11 +4,46 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Sends more mail than the store can commit, with the real program on a slow disk.</summary>
+/// <summary>Gives the real program more work than its CPU or its disk can do at once.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
 public sealed class OverloadTests
 {
+    [Fact]
+    public void A_new_node_with_default_settings_serves_a_burst_that_has_waited()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = new(workplace) { SeedUsers = 2, HasOwnProcess = true };
+        settings.BackPressure.Remove("MaxTurnDelay");
+        settings.BackPressure.Remove("MaxCommitDelay");
+        using Node node = Node.Start(settings);
+        List<Dialogue> users = [];
+        List<Dialogue> senders = [];
+        try
+        {
+            node.Pause();
+            for (int client = 0; client < 300; client++)
+            {
+                users.Add(Dialogue.Connect(node.Pop3));
+                users[^1].Send($"USER {Node.User(1)}\r\nPASS {Node.Password(1)}\r\n");
+                senders.Add(Dialogue.Connect(node.Smtp));
+            }
+
+            node.Resume();
+            senders.ForEach(sender => sender.Expect("220"));
+            for (int reply = 0; reply < 3; reply++)
+            {
+                users.ForEach(user => user.Expect("+OK"));
+            }
+        }
+        finally
+        {
+            node.Resume();
+            users.ForEach(user => user.Dispose());
+            senders.ForEach(sender => sender.Dispose());
+        }
+    }
+
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
     public void A_slow_store_sheds_only_new_gateway_clients()
@@ -25,8 +60,6 @@ public sealed class OverloadTests
             ],
         };
         settings.BackPressure["MaxCommitDelay"] = "00:00:00.1";
-        // Turn off CPU overload detection, because this test is about the store.
-        settings.BackPressure["MaxTurnDelay"] = "00:00:00";
         using Node node = Node.Start(settings);
         using Dialogue outsider = Dialogue.Smtp(node.Smtp);
         using Dialogue user = Dialogue.Smtp(node.Endpoint("submissions"), tls: true);

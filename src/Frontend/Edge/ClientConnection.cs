@@ -339,6 +339,8 @@ internal sealed class ClientConnection : ITimed
     /// </summary>
     public void NotifyDrain() => Volatile.Read(ref _session)?.Tell(Signal.Drain, ActorRefs.NoSender);
 
+    public void DismissIfIdle() => Volatile.Read(ref _session)?.Tell(Signal.Dismiss, ActorRefs.NoSender);
+
     /// <summary>Called by the timer wheel, on the timer's thread.</summary>
     public long Due(long now)
     {

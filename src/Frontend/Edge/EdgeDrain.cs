@@ -4,6 +4,7 @@ using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Frontend.Edge;
 
@@ -11,12 +12,12 @@ namespace MailCluster.Frontend.Edge;
 /// The first step of a shutdown (invariant I7). It marks the node as not ready, notifies the sessions, and lets
 /// transactions finish. After DrainTimeout or a second signal, the remaining sessions get a final reply and are closed.
 /// Listeners close only afterwards, so a late client gets 421 instead of a reset. In a cluster, other nodes take over
-/// the mailboxes at once, and the remaining sessions access them there.
+/// the mailboxes at once, and the remaining sessions access them there. IMAP sessions are notified gradually.
 /// </summary>
 /// <param name="shards">Null on a single node, which has no peer to take over its mailboxes.</param>
 internal sealed class EdgeDrain(
     NodeStatus status, IdleClock clock, MailClusterOptions options, TimeProvider time, ILogger<EdgeDrain> log,
-    IShardDrain? shards = null)
+    IShardDrain? shards = null, IShardHomes? homes = null)
     : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
@@ -55,11 +56,15 @@ internal sealed class EdgeDrain(
         using var tooLate = new CancellationTokenSource(longest, time);
         using var handingOver = CancellationTokenSource.CreateLinkedTokenSource(enough.Token, tooLate.Token);
         var handedOver = shards?.HandOverAsync(handingOver.Token) ?? Task.CompletedTask;
+        var paced = clock.LongLivedSessions().ToList();
         while (clock.Count > 0 && time.GetElapsedTime(started) < options.Node.DrainTimeout
             && !enough.IsCancellationRequested)
         {
+            var due = HasServingPeer()
+                ? DrainPace.Due(paced.Count, time.GetElapsedTime(started), options.Node.DrainTimeout) : paced.Count;
+
             // Repeat the request, because an idle client is disconnected only after its grace period.
-            clock.RequestDrain();
+            clock.RequestDrain(spared: paced.Skip(due));
             await WaitAsync(enough.Token).ConfigureAwait(false);
         }
 
@@ -87,6 +92,9 @@ internal sealed class EdgeDrain(
             signal.Dispose();
         }
     }
+
+    private bool HasServingPeer() =>
+        homes is not null && homes.Nodes.Any(node => node.State == NodeState.Up && node.Peer != homes.Self);
 
     private async Task WaitAsync(CancellationToken cancellationToken)
     {

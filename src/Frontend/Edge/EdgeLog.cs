@@ -34,6 +34,16 @@ internal static partial class EdgeLog
         "Drained after {Seconds} s; {Cut} connections were closed before they finished")]
     public static partial void DrainEnded(ILogger log, double seconds, int cut);
 
+    [LoggerMessage(1030, LogLevel.Information,
+        "This node has {Sessions} IMAP sessions, and the mean is {Mean}. It slowly closes idle ones, so that their "
+        + "clients reconnect to other nodes")]
+    public static partial void Rebalancing(ILogger log, int sessions, int mean);
+
+    [LoggerMessage(1031, LogLevel.Information,
+        "Closing idle IMAP sessions did not move their clients to emptier nodes, and is paused for {Pause}. Check the "
+        + "load balancer, or set Cluster.RebalanceInterval to 0")]
+    public static partial void RebalancingPaused(ILogger log, TimeSpan pause);
+
     [LoggerMessage(1007, LogLevel.Warning, "Could not check a login; the client got a temporary failure")]
     public static partial void LoginUnavailable(ILogger log, Exception fault);
 

@@ -88,7 +88,7 @@ internal sealed class EdgeMetrics
             + "longest.",
             advice: new InstrumentAdvice<double>
             {
-                HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
+                HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
             });
         _waiting = meter.CreateUpDownCounter<long>(
             "mailcluster.edge.connections.waiting", "{connection}",
@@ -208,6 +208,7 @@ internal sealed class EdgeMetrics
         ConnectionEndReason.AccessWithdrawn => "access_withdrawn",
         ConnectionEndReason.AccessUnchecked => "access_unchecked",
         ConnectionEndReason.EndedByAdministrator => "ended_by_administrator",
+        ConnectionEndReason.Rebalanced => "rebalanced",
         _ => "server_fault",
     };
 }

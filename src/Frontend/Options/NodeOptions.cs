@@ -137,16 +137,15 @@ public sealed record BackPressureOptions(
             + "OXSMTP-EV-12.)"),
         reader.SizeLimit("MaxProcessMemory", null, 64 * 1024 * 1024, long.MaxValue,
             "The maximum resident memory of the process. Above it, new mail gets 452 4.3.1 until usage falls to 95% of "
-            + "this amount. If null, it is 85% of the lowest memory limit of the container, its parent control groups "
-            + "and the machine. New mail is also refused whenever all processes together use 94% of any of those "
-            + "limits."),
-        reader.Duration("MaxTurnDelay", Second / 20, TimeSpan.Zero, 60 * Second,
-            "The threshold for CPU overload. If new connections wait longer than this to be served, for 200 ms without "
-            + "a break, gateway listeners reject new connections with 421 4.3.2. The listeners for users (submission, "
-            + "relay, POP3 and IMAP) reject them only at four times this delay. Open sessions continue. When they are "
-            + "delayed by more than a fifth of this value, new connections wait in a queue, in which users go first. 0 "
-            + "disables the check."),
-        reader.Duration("MaxCommitDelay", Second, TimeSpan.Zero, 60 * Second,
+            + "this amount, or stays below it for five seconds. If null, it is 85% of the lowest memory limit of the "
+            + "container, its parent control groups and the machine. New mail is also refused whenever all processes "
+            + "together use 94% of any of those limits."),
+        reader.Duration("MaxTurnDelay", 10 * Second, TimeSpan.Zero, 60 * Second,
+            "The threshold for CPU overload. A busy node queues new connections, and users go first. If a listener's "
+            + "connections wait longer than this and its queue keeps growing, it rejects those that have waited for a "
+            + "second, until it keeps up again. SMTP clients get 421 4.3.2. A burst may wait five times as long. Open "
+            + "sessions continue. 0 disables the queue and the check."),
+        reader.Duration("MaxCommitDelay", 20 * Second, TimeSpan.Zero, 60 * Second,
             "The threshold for a slow store. If messages wait longer than this to be committed, for one second without "
             + "a break, gateway listeners reject new connections with 421 4.3.2. Users can still connect: their "
             + "messages wait, or get 451 4.3.0 if the commit queue is full. 0 disables the check."));
@@ -158,6 +157,8 @@ public sealed record ClusterOptions(
     string? KeyFile, string? CaFile)
 {
     public bool AcceptMailWhenCutOff { get; init; } = true;
+
+    internal TimeSpan RebalanceInterval { get; init; }
 
     internal static ClusterOptions Read(OptionReader reader) => new(
         reader.Endpoints("Endpoint", "0.0.0.0:7000",
@@ -179,6 +180,10 @@ public sealed record ClusterOptions(
             "Lets the gateway listeners of a node that has left the cluster because of a network partition accept "
             + "mail into the queue. That node then counts connections on its own and does not apply MessageRateLimit. "
             + "If this is false, each listener's WhenLimitHomeUnreachable decides."),
+        RebalanceInterval = reader.Duration(
+            "RebalanceInterval", TimeSpan.FromSeconds(10), TimeSpan.Zero, TimeSpan.FromHours(1),
+            "A node with far more IMAP sessions than the mean closes up to 5% of them at this interval, so that their "
+            + "clients reconnect to other nodes. Only idle sessions are closed. 0 turns this off."),
     };
 }
 

@@ -48,6 +48,7 @@ internal static class ImapResponses
         ConnectionEndReason.AccessWithdrawn => "Access to the mailbox was withdrawn",
         ConnectionEndReason.AccessUnchecked => "[UNAVAILABLE] Access to the mailbox cannot be checked now",
         ConnectionEndReason.EndedByAdministrator => "The session was ended by an administrator",
+        ConnectionEndReason.Rebalanced => "Moving idle sessions to another server; connect again",
         _ => "Closing",
     };
 

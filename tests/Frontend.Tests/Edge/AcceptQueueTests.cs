@@ -24,17 +24,9 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     private readonly ManualTime _time = new();
     private readonly Queue<IThreadPoolWorkItem> _turns = new();
     private readonly List<Socket> _clients = [];
-    private readonly OverloadGate _gate;
-    private readonly MailTransport _transport;
+    private OverloadGate _gate;
 
-    public AcceptQueueTests()
-    {
-        var metrics = new EdgeMetrics(_services.GetRequiredService<IMeterFactory>());
-        _gate = new OverloadGate(
-            new BackPressureOptions(0, null, TimeSpan.FromMilliseconds(50)), metrics, _time,
-            NullLogger<OverloadGate>.Instance, _turns.Enqueue);
-        _transport = new MailTransport(_gate, _time, NullLogger<MailTransport>.Instance);
-    }
+    public AcceptQueueTests() => _gate = NewGate(TimeSpan.FromMilliseconds(50));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -51,7 +43,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     {
         await using var gateway = Listen(isGateway: true);
         await using var users = Listen(isGateway: false);
-        await BeLateAsync(gateway);
+        BeLate();
         await ConnectAsync(gateway, 12);
         await ConnectAsync(users, 5);
         Assert.Equal(17, _gate.Waiting);
@@ -67,41 +59,43 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Assert.Equal(1, _gate.Waiting);
         Assert.Equal(8, await CountAsync(gateway));
 
-        // The queue is now empty and scheduling is on time, so the next connection is admitted at once.
         _turns.Dequeue().Execute();
         Assert.Equal(1, await CountAsync(gateway));
         Assert.Empty(_turns);
-        await ConnectAsync(users, 1, waits: false);
-        Assert.Equal(1, await CountAsync(users, 1));
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(500, true)]
+    public async Task With_timely_scheduling_only_a_long_backlog_makes_a_connection_wait(int backlog, bool waits)
+    {
+        await using var listener = Listen(isGateway: false);
+        using Socket client = new(SocketType.Stream, ProtocolType.Tcp);
+        _gate.NoteAccept(TimeSpan.FromMilliseconds(backlog));
+
+        Assert.Equal(waits, _gate.Enter((MailAccept)listener, client));
     }
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task Long_waits_shed_new_connections_starting_with_gateway_clients()
+    public async Task A_long_queue_at_one_listener_neither_delays_nor_sheds_the_clients_of_others()
     {
+        await using var imap = Listen(isGateway: false);
+        await using var submission = Listen(isGateway: false);
         await using var gateway = Listen(isGateway: true);
-        await using var users = Listen(isGateway: false);
-        await BeLateAsync(gateway);
-        await ConnectAsync(gateway, 1);
+        BeLate();
+        await ConnectAsync(imap, 30);
+        _time.Advance(TimeSpan.FromMilliseconds(200));
+        await ConnectAsync(submission, 4);
+        await ConnectAsync(gateway, 3);
 
-        Pass(TimeSpan.FromMilliseconds(300));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
+        _turns.Dequeue().Execute();
+        Assert.Equal((3, 3, 2), (await CountAsync(imap), await CountAsync(submission), await CountAsync(gateway)));
 
-        await ConnectAsync(users, 9);
-        Pass(TimeSpan.FromMilliseconds(450));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: false));
-
-        // Admit all waiting connections, so that a new one would not have to wait.
-        while (_turns.TryDequeue(out var turn))
-        {
-            turn.Execute();
-        }
-
-        _gate.NoteTurn(TimeSpan.Zero);
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
-        Assert.Equal((1, 9), (await CountAsync(gateway), await CountAsync(users)));
+        _time.Advance(TimeSpan.FromMilliseconds(100));
+        _turns.Dequeue().Execute();
+        Assert.Equal((0, 1, 1), (await CountAsync(imap), await CountAsync(submission), await CountAsync(gateway)));
+        Assert.Equal(0, _gate.Waiting);
     }
 
     [Fact]
@@ -109,7 +103,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     {
         await using var listener = Listen(isGateway: true);
         await using var other = Listen(isGateway: true);
-        await BeLateAsync(listener);
+        BeLate();
         await ConnectAsync(other, 2);
         await ConnectAsync(listener, 3);
 
@@ -128,8 +122,10 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Fact]
     public async Task A_connection_that_is_never_served_does_not_block_the_queue()
     {
+        _gate.Dispose();
+        _gate = NewGate(TimeSpan.FromSeconds(10));
         await using var listener = Listen(isGateway: false);
-        await BeLateAsync(listener);
+        BeLate();
         await ConnectAsync(listener, 3);
         _turns.Clear();
 
@@ -138,28 +134,21 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Assert.Equal(3, await CountAsync(listener, 3));
     }
 
+    private OverloadGate NewGate(TimeSpan maxTurnDelay) => new(
+        new BackPressureOptions(0, null, maxTurnDelay), new EdgeMetrics(_services.GetRequiredService<IMeterFactory>()),
+        _time, NullLogger<OverloadGate>.Instance, _turns.Enqueue);
+
     /// <summary>Simulates overload: the next admission round is scheduled but does not run in time.</summary>
-    private async Task BeLateAsync(IConnectionListener listener)
+    private void BeLate()
     {
-        await ConnectAsync(listener, 1, waits: false);
-        Assert.Equal(1, await CountAsync(listener, 1));
+        _gate.NoteAccept(TimeSpan.Zero);
         Assert.Single(_turns);
         _time.Advance(Late);
     }
 
-    /// <summary>Advances the time and takes samples, without admitting any connection.</summary>
-    private void Pass(TimeSpan duration)
+    private async Task ConnectAsync(IConnectionListener listener, int count)
     {
-        for (var sample = 0; sample < 10; sample++)
-        {
-            _time.Advance(duration / 10);
-            _gate.NoteTurn(TimeSpan.Zero);
-        }
-    }
-
-    private async Task ConnectAsync(IConnectionListener listener, int count, bool waits = true)
-    {
-        var expected = _gate.Waiting + (waits ? count : 0);
+        var expected = _gate.Waiting + count;
         for (; count > 0; count--)
         {
             Socket client = new(SocketType.Stream, ProtocolType.Tcp);
@@ -206,6 +195,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         {
             IsGateway = isGateway,
         };
-        return _transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
+        return new MailTransport(_gate, _time, NullLogger<MailTransport>.Instance)
+            .Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
     }
 }

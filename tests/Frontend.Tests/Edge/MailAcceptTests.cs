@@ -25,14 +25,12 @@ public sealed class MailAcceptTests : IAsyncDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly ManualTime _time = new();
     private readonly OverloadGate _gate;
-    private readonly MailTransport _transport;
 
     public MailAcceptTests()
     {
         var metrics = new EdgeMetrics(_services.GetRequiredService<IMeterFactory>());
         _gate = new OverloadGate(
             new BackPressureOptions(0, null, Turn, Commit), metrics, _time, NullLogger<OverloadGate>.Instance);
-        _transport = new MailTransport(_gate, _time, NullLogger<MailTransport>.Instance);
     }
 
     public ValueTask DisposeAsync() => _services.DisposeAsync();
@@ -49,24 +47,24 @@ public sealed class MailAcceptTests : IAsyncDisposable
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task Long_connection_waits_shed_gateway_clients_but_not_users()
+    public async Task A_connection_that_waits_too_long_gets_the_refusal_of_its_protocol()
     {
         foreach (var (binding, refusal) in Bindings())
         {
-            await using var listener = Listen(binding);
-            await AwaitAsync(
-                binding.IsGateway ? refusal : "let in", listener, binding, () => PlantTurns(Turn * 1.5));
-        }
-    }
+            using var gate = StalledGate(Turn, Commit);
+            await using var listener = Listen(binding, gate);
+            var reply = TryAsync(listener, binding);
+            Assert.True(SpinWait.SpinUntil(() => gate.Waiting == 1, TimeSpan.FromMinutes(1)));
 
-    [Fact]
-    [Trait("Requirement", "OXSMTP-EV-15")]
-    public async Task Continued_overload_also_sheds_new_user_connections()
-    {
-        foreach (var (binding, refusal) in Bindings())
-        {
-            await using var listener = Listen(binding);
-            await AwaitAsync(refusal, listener, binding, () => PlantTurns(Turn * 5));
+            _time.Advance(Turn * 6);
+            ((IThreadPoolWorkItem)gate).Execute();
+
+            Assert.Equal(refusal, await reply);
+            Assert.Equal(
+                $"new connections {(binding.IsGateway ? "to gateway listeners " : "")}are rejected: connections wait "
+                + "too long to be served", gate.Reason);
+            _time.Advance(TimeSpan.FromSeconds(2));
+            Assert.Null(gate.Reason);
         }
     }
 
@@ -77,33 +75,9 @@ public sealed class MailAcceptTests : IAsyncDisposable
         foreach (var (binding, refusal) in Bindings())
         {
             await using var listener = Listen(binding);
-            await AwaitAsync(
-                binding.IsGateway ? refusal : "let in", listener, binding, () => PlantCommits(Commit * 2));
+            PlantCommits(Commit * 2);
+            Assert.Equal(binding.IsGateway ? refusal : "let in", await TryAsync(listener, binding));
         }
-    }
-
-    [Fact]
-    public void Shedding_ends_after_a_timely_connection_or_one_idle_second()
-    {
-        const string Because = "are rejected: connections wait too long to be served";
-        Assert.Null(_gate.Reason);
-        PlantTurns(Turn * 5);
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: false));
-        Assert.Equal($"new connections {Because}", _gate.Reason);
-
-        _gate.NoteTurn(Turn * 1.5);
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: false));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
-        Assert.Equal($"new connections to gateway listeners {Because}", _gate.Reason);
-        _gate.NoteTurn(Turn);
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
-        Assert.Null(_gate.Reason);
-
-        PlantTurns(Turn * 5);
-        _time.Advance(TimeSpan.FromMilliseconds(939));
-        Assert.Equal(ShedReason.Turn, _gate.Judge(isGateway: true));
-        _time.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
     }
 
     [Fact]
@@ -118,24 +92,24 @@ public sealed class MailAcceptTests : IAsyncDisposable
                 _gate.NoteCommit(TimeSpan.FromMilliseconds(5));
             }
 
-            Assert.Equal(ShedReason.None, _gate.Judge(isGateway: true));
+            Assert.False(_gate.IsStoreSlow);
         }
     }
 
     [Fact]
-    public void A_zero_threshold_disables_shedding()
+    public async Task A_zero_threshold_disables_shedding()
     {
-        var off = new OverloadGate(
-            new BackPressureOptions(0, null, TimeSpan.Zero, TimeSpan.Zero),
-            new EdgeMetrics(_services.GetRequiredService<IMeterFactory>()), _time, NullLogger<OverloadGate>.Instance);
+        using var off = StalledGate(TimeSpan.Zero, TimeSpan.Zero);
         for (var late = 0; late < 20; late++)
         {
-            off.NoteTurn(TimeSpan.FromSeconds(9));
+            off.NoteAccept(TimeSpan.FromSeconds(9));
             off.NoteCommit(TimeSpan.FromSeconds(9));
             _time.Advance(TimeSpan.FromMilliseconds(200));
         }
 
-        Assert.Equal(ShedReason.None, off.Judge(isGateway: true));
+        var binding = Bindings()[0].Binding;
+        await using var listener = Listen(binding, off);
+        Assert.Equal("let in", await TryAsync(listener, binding));
     }
 
     [Fact]
@@ -198,23 +172,20 @@ public sealed class MailAcceptTests : IAsyncDisposable
         IsGateway = isGateway,
     };
 
-    private IConnectionListener Listen(BindingEdge binding) =>
-        _transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
+    private IConnectionListener Listen(BindingEdge binding, OverloadGate? gate = null) =>
+        new MailTransport(gate ?? _gate, _time, NullLogger<MailTransport>.Instance)
+            .Listen(new IPEndPoint(IPAddress.Loopback, 0), binding);
 
-    /// <summary>
-    /// Retries until the expected reply arrives. The test connection itself may be served on time and end the overload.
-    /// </summary>
-    private static async Task AwaitAsync(
-        string expected, IConnectionListener listener, BindingEdge binding, Action plant)
+    /// <summary>Returns a gate whose probe is overdue, so that it queues every connection.</summary>
+    private OverloadGate StalledGate(TimeSpan turn, TimeSpan commit)
     {
-        var found = "";
-        for (var tries = 0; tries < 100 && found != expected; tries++)
-        {
-            plant();
-            found = await TryAsync(listener, binding);
-        }
-
-        Assert.Equal(expected, found);
+        var gate = new OverloadGate(
+            new BackPressureOptions(0, null, turn, commit),
+            new EdgeMetrics(_services.GetRequiredService<IMeterFactory>()), _time, NullLogger<OverloadGate>.Instance,
+            static _ => { });
+        gate.NoteAccept(TimeSpan.Zero);
+        _time.Advance(Turn);
+        return gate;
     }
 
     private static async Task<string> TryAsync(IConnectionListener listener, BindingEdge binding)
@@ -255,15 +226,6 @@ public sealed class MailAcceptTests : IAsyncDisposable
         }
 
         return text.ToString();
-    }
-
-    private void PlantTurns(TimeSpan delay)
-    {
-        for (var sample = 0; sample < 5; sample++)
-        {
-            _gate.NoteTurn(delay);
-            _time.Advance(TimeSpan.FromMilliseconds(60));
-        }
     }
 
     private void PlantCommits(TimeSpan delay)

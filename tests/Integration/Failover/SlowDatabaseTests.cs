@@ -80,10 +80,11 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IDisposable
             $"{failure.GetProperty("client")} {failure.GetProperty("stage")} {failure.GetProperty("reason")}"));
     }
 
-    /// <summary>Restores the default limits, except shedding for lack of CPU, which other tests can cause.</summary>
+    /// <summary>Restores the default limits.</summary>
     private void Configure(NodeSettings settings)
     {
         ImapNode.Configure(settings);
+        settings.BackPressure.Remove("MaxTurnDelay");
         settings.BackPressure.Remove("MaxCommitDelay");
         settings.Gateway.Remove("MaxInboundConnectionPerSource");
         settings.Gateway.Remove("MessageRateLimit");

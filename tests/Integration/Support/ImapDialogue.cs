@@ -17,6 +17,8 @@ internal sealed class ImapDialogue : IDisposable
         Ask($"LOGIN {Node.User(user)} {Node.Password(user)}");
     }
 
+    public bool HasInput => _wire.HasInput;
+
     /// <summary>Sends a command and returns the responses that precede its OK.</summary>
     public List<string> Ask(string command)
     {

@@ -1,72 +1,107 @@
 using System.Net.Sockets;
+using MailCluster.Shared.Limits;
 
 namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
-/// Queues accepted connections while the node is busy. Users go before "strangers" (clients of gateway listeners), and
-/// each group is served in arrival order. Each listener limits its own entries. Not thread-safe.
+/// Queues accepted connections while the node is busy. Users go before clients of gateway listeners. Within each group
+/// the listeners take turns, so a burst of IMAP clients does not delay submissions. Not thread-safe.
 /// </summary>
-internal sealed class AcceptQueue(EdgeMetrics metrics)
+/// <param name="patience">See <see cref="ConnectionQueue{T}"/>.</param>
+internal sealed class AcceptQueue(long patience, EdgeMetrics metrics)
 {
     /// <summary>
     /// One in this many admissions goes to a gateway client even if users wait, to prevent starvation.
     /// </summary>
     private const int GatewayShare = 4;
 
-    private readonly Queue<Waiting> _users = [];
-    private readonly Queue<Waiting> _gatewayClients = [];
-    private int _turns;
+    /// <summary>The listener that was served last is at the end.</summary>
+    private readonly List<ListenerQueue> _queues = [];
+    private uint _turns;
 
-    public int Count => _users.Count + _gatewayClients.Count;
+    public int Count { get; private set; }
 
-    /// <param name="since">The arrival time, on the same clock as <see cref="Age"/>.</param>
-    public void Add(MailAccept listener, Socket client, long since)
+    public void Add(MailAccept listener, Socket client, long now)
     {
-        (listener.IsGateway ? _gatewayClients : _users).Enqueue(new(listener, client, since));
+        if (Find(listener) is not { } queue)
+        {
+            _queues.Add(queue = new(listener, new(patience)));
+        }
+
+        queue.Clients.Add(client, now);
+        Count++;
         metrics.Waiting(listener.IsGateway, 1);
     }
 
-    /// <summary>Returns how long the oldest connection of that group has waited, or 0 if there is none.</summary>
-    public long Age(bool isGateway, long now) =>
-        (isGateway ? _gatewayClients : _users).TryPeek(out var first) ? now - first.Since : 0;
+    /// <summary>Returns how long the oldest connection has waited, or 0 if there is none.</summary>
+    public long Age(long now) => Count == 0 ? 0 : _queues.Max(queue => queue.Clients.Age(now));
+
+    public bool IsOverloaded(bool isGateway, long now) =>
+        _queues.Exists(queue => queue.Listener.IsGateway == isGateway && queue.Clients.IsOverloaded(now));
 
     /// <summary>Dequeues the next connection, or returns null. The caller must admit it outside any lock.</summary>
     public Waiting? TakeNext()
     {
-        var isGateway = _users.Count == 0 || ++_turns % GatewayShare == 0;
-        if (!(isGateway ? _gatewayClients : _users).TryDequeue(out var next) && !_users.TryDequeue(out next))
+        if (Count == 0)
         {
             return null;
         }
 
-        metrics.Waiting(next.Listener.IsGateway, -1);
-        return next;
+        var isGateway = ++_turns % GatewayShare == 0;
+        var next = FirstWaiting(isGateway) ?? FirstWaiting(!isGateway)!;
+        _queues.Remove(next);
+        _queues.Add(next);
+        return Removed(next.Listener, next.Clients.Take());
+    }
+
+    /// <summary>Dequeues a connection that has to be rejected, or returns null.</summary>
+    public Waiting? TakeRejected(long now)
+    {
+        foreach (var (listener, clients) in _queues)
+        {
+            if (clients.TryReject(now, out var client))
+            {
+                return Removed(listener, client);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Removes and returns the waiting connections of a listener that has stopped accepting.</summary>
     public List<Waiting> TakeAll(MailAccept listener)
     {
         var all = new List<Waiting>();
-        var queue = listener.IsGateway ? _gatewayClients : _users;
-        for (var left = queue.Count; left > 0; left--)
+        if (Find(listener) is { } queue)
         {
-            var one = queue.Dequeue();
-            if (one.Listener == listener)
+            _queues.Remove(queue);
+            while (queue.Clients.Count > 0)
             {
-                metrics.Waiting(listener.IsGateway, -1);
-                all.Add(one);
-            }
-            else
-            {
-                queue.Enqueue(one);
+                all.Add(Removed(listener, queue.Clients.Take()));
             }
         }
 
         return all;
     }
 
-    public readonly record struct Waiting(MailAccept Listener, Socket Client, long Since)
+    private ListenerQueue? Find(MailAccept listener) => _queues.Find(queue => queue.Listener == listener);
+
+    private ListenerQueue? FirstWaiting(bool isGateway) =>
+        _queues.Find(queue => queue.Listener.IsGateway == isGateway && queue.Clients.Count > 0);
+
+    private Waiting Removed(MailAccept listener, Socket client)
+    {
+        Count--;
+        metrics.Waiting(listener.IsGateway, -1);
+        return new(listener, client);
+    }
+
+    public readonly record struct Waiting(MailAccept Listener, Socket Client)
     {
         public void Admit() => Listener.Admit(Client);
+
+        public void Reject() => Listener.RejectQueued(Client);
     }
+
+    private sealed record ListenerQueue(MailAccept Listener, ConnectionQueue<Socket> Clients);
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using MailCluster.Frontend.Options;
+using MailCluster.Shared.Limits;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
@@ -10,15 +11,19 @@ namespace MailCluster.Frontend.Edge.Accept;
 
 /// <summary>
 /// Accepts connections on one address and measures how long they waited in the backlog. When <see cref="OverloadGate"/>
-/// reports overload, it sends a fixed reply and closes the socket, without a pipe, session, log line or handshake. It
+/// rejects one, it sends a fixed reply and closes the socket, without a pipe, session, log line or handshake. It
 /// runs on its own thread, so rejections do not wait behind the work of open sessions.
 /// </summary>
 internal sealed class MailAccept : IConnectionListener
 {
     /// <summary>
-    /// The maximum number of accepted connections that wait to be served. Others stay in the backlog.
+    /// The maximum number of accepted connections that are queued, or admitted but not yet read by the listener's
+    /// graph. Others stay in the backlog.
     /// </summary>
-    private const int AcceptedMax = 512;
+    private const int AcceptedMax = ConnectionQueue<Socket>.LengthMax + 512;
+
+    /// <summary>With this many queued connections, the node has enough work while the accept thread pauses.</summary>
+    private const int GatheredMin = 256;
 
     /// <summary>The minimum interval between measurements of the backlog wait.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
@@ -27,7 +32,7 @@ internal sealed class MailAccept : IConnectionListener
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Rejections are batched at this interval, because waking the thread costs as much as rejecting a connection.
+    /// A busy node accepts in batches at this interval, because waking the thread costs as much as a rejection.
     /// </summary>
     private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(5);
 
@@ -109,6 +114,20 @@ internal sealed class MailAccept : IConnectionListener
         }
     }
 
+    /// <summary>Rejects a connection that has waited in the gate's queue. It is called on any thread.</summary>
+    public void RejectQueued(Socket client)
+    {
+        Reject(client, ShedReason.Turn);
+        try
+        {
+            _room.Release();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The listener has closed meanwhile.
+        }
+    }
+
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
         Stop();
@@ -186,10 +205,9 @@ internal sealed class MailAccept : IConnectionListener
             _gate.NoteAccept(WaitOf(client));
         }
 
-        if (_gate.Judge(_binding.IsGateway) is not ShedReason.None and var why)
+        if (IsGateway && _gate.IsStoreSlow)
         {
-            Reject(client);
-            _gate.Shed(_binding, why);
+            Reject(client, ShedReason.Commit);
             Gather();
             return;
         }
@@ -204,7 +222,10 @@ internal sealed class MailAccept : IConnectionListener
             throw;
         }
 
-        _gate.Enter(this, client);
+        if (_gate.Enter(this, client) && _gate.Waiting >= GatheredMin)
+        {
+            Gather();
+        }
     }
 
     private void Gather()
@@ -258,8 +279,9 @@ internal sealed class MailAccept : IConnectionListener
         }
     }
 
-    private void Reject(Socket client)
+    private void Reject(Socket client, ShedReason why)
     {
+        _gate.Shed(_binding, why);
         try
         {
             // This cannot block, because a new socket's send buffer is empty.

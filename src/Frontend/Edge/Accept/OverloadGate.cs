@@ -7,8 +7,6 @@ namespace MailCluster.Frontend.Edge.Accept;
 /// <summary>Why a new connection is shed.</summary>
 internal enum ShedReason
 {
-    None,
-
     /// <summary>Connections wait too long to be served, because the CPU is overloaded.</summary>
     Turn,
 
@@ -17,21 +15,19 @@ internal enum ShedReason
 }
 
 /// <summary>
-/// Overload control. While open sessions are delayed, new connections are queued, users before gateway clients
-/// ("strangers"). If the wait grows too long, new connections are rejected before any work is spent on them: gateway
-/// clients first, and users only if that is not enough. Open sessions continue. The gate measures waiting time rather
-/// than load, so the same thresholds suit any machine.
+/// Overload control. While open sessions are delayed, new connections wait in the <see cref="AcceptQueue"/>. Those that
+/// wait too long are rejected before any work is spent on them. Open sessions continue. The gate measures waiting time
+/// rather than load, so the same thresholds suit any machine.
 /// </summary>
 internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>The rejection threshold for users is this many times the threshold for gateway clients.</summary>
-    private const int UsersTimeout = 4;
-
     /// <summary>
-    /// New connections are queued once the scheduling delay exceeds <see cref="BackPressureOptions.MaxTurnDelay"/>
-    /// divided by this. With that much work pending, queuing them leaves no CPU idle.
+    /// New connections are queued above this scheduling delay. With that much work pending, no CPU is left idle.
     /// </summary>
-    private const int LateShare = 5;
+    private const long LateMilliseconds = 10;
+
+    /// <summary>They are also queued above this wait in the kernel's backlog, to relieve the accept thread.</summary>
+    private const long BacklogMillisecondsMax = 100;
 
     /// <summary>
     /// How many queued connections are admitted each time that a probe returns. A session takes about ten scheduling
@@ -54,19 +50,13 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private readonly long _origin;
     private readonly EngineProbe? _probe;
     private readonly Action<IThreadPoolWorkItem>? _send;
-    private readonly QueueLimits? _gatewayTurns;
-    private readonly QueueLimits? _turnsOfUsers;
     private readonly QueueLimits? _commits;
     private readonly AcceptQueue _waiting;
     private readonly ITimer? _lost;
-    private QueueLevel _gatewayClients;
-    private QueueLevel _users;
     private QueueLevel _committing;
-    private long _gatewayUntil;
-    private long _usersUntil;
     private long _committingUntil;
     private long _quietUntil;
-    private long _probeSince;
+    private long _backlogWait;
     private long _probeSent;
     private long _lastTurn;
     private int _probes;
@@ -78,16 +68,13 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         BackPressureOptions options, EdgeMetrics metrics, TimeProvider time, ILogger<OverloadGate> log,
         Action<IThreadPoolWorkItem>? send = null)
     {
-        _waiting = new AcceptQueue(metrics);
+        _waiting = new AcceptQueue((long)options.MaxTurnDelay.TotalMilliseconds, metrics);
         _time = time;
         _log = log;
         _metrics = metrics;
         _origin = time.GetTimestamp();
-        if (options.MaxTurnDelay is { TotalMilliseconds: > 0 and var turn })
+        if (options.MaxTurnDelay > TimeSpan.Zero)
         {
-            // A garbage collection or a burst causes delays of less than 200 ms, and must not trigger shedding.
-            _gatewayTurns = new((long)turn, Interval: 200, Samples: 2, Memory: 1_000);
-            _turnsOfUsers = _gatewayTurns with { Target = UsersTimeout * (long)turn };
             _probe = send is null ? new EngineProbe(this) : null;
             _send = send ?? (_ => _probe!.Send());
             _lost = time.CreateTimer(
@@ -102,12 +89,23 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>Describes which clients are being rejected and why, for /health/ready. Null if none are.</summary>
-    public string? Reason => (Judge(isGateway: true), Judge(isGateway: false)) switch
+    public string? Reason
     {
-        (_, not ShedReason.None) => $"new connections are rejected: {Cause(ShedReason.Turn)}",
-        (not ShedReason.None and var why, _) => $"new connections to gateway listeners are rejected: {Cause(why)}",
-        _ => null,
-    };
+        get
+        {
+            const string Gateways = "new connections to gateway listeners are rejected";
+            lock (_gate)
+            {
+                return _waiting.IsOverloaded(isGateway: false, Now)
+                    ? $"new connections are rejected: {Cause(ShedReason.Turn)}"
+                    : _waiting.IsOverloaded(isGateway: true, Now) ? $"{Gateways}: {Cause(ShedReason.Turn)}"
+                    : IsStoreSlow ? $"{Gateways}: {Cause(ShedReason.Commit)}" : null;
+            }
+        }
+    }
+
+    /// <summary>True while gateway clients are rejected at once. It takes no lock.</summary>
+    public bool IsStoreSlow => Now < Volatile.Read(ref _committingUntil);
 
     /// <summary>The number of queued connections.</summary>
     public int Waiting
@@ -123,38 +121,22 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
     private long Now => (long)_time.GetElapsedTime(_origin).TotalMilliseconds;
 
-    /// <summary>Decides whether to shed a connection that was just accepted. It is cheap and takes no lock.</summary>
-    public ShedReason Judge(bool isGateway)
-    {
-        var now = Now;
-        if (now < Volatile.Read(ref isGateway ? ref _gatewayUntil : ref _usersUntil))
-        {
-            return ShedReason.Turn;
-        }
-
-        return isGateway && now < Volatile.Read(ref _committingUntil) ? ShedReason.Commit : ShedReason.None;
-    }
-
     /// <summary>
     /// Records a new connection's backlog wait and sends a probe. The probe waits for the socket threads and the pool
-    /// as the connection would, so the delay is measured even when the connection is rejected.
+    /// as the connection would.
     /// </summary>
     public void NoteAccept(TimeSpan waited)
     {
-        if (_send is null || Probe((long)waited.TotalMilliseconds))
+        if (_send is not null)
         {
-            return;
-        }
-
-        var late = Now - Volatile.Read(ref _probeSince);
-        if (late > _gatewayTurns?.Target)
-        {
-            NoteTurn(TimeSpan.FromMilliseconds(late));
+            Volatile.Write(ref _backlogWait, (long)waited.TotalMilliseconds);
+            Probe();
         }
     }
 
     /// <summary>Admits a connection at once, or queues it if the node is busy.</summary>
-    public void Enter(MailAccept listener, Socket client)
+    /// <returns>True if the connection was queued.</returns>
+    public bool Enter(MailAccept listener, Socket client)
     {
         bool waits;
         lock (_gate)
@@ -168,12 +150,15 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
         if (waits)
         {
-            Probe(waited: 0);
+            RejectLate();
+            Probe();
         }
         else
         {
             listener.Admit(client);
         }
+
+        return waits;
     }
 
     /// <summary>Admits the queued connections of a listener that has stopped accepting.</summary>
@@ -199,11 +184,11 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
     void IThreadPoolWorkItem.Execute()
     {
-        var now = Now;
-        var waited = now - Volatile.Read(ref _probeSince);
-        Volatile.Write(ref _lastTurn, now - Volatile.Read(ref _probeSent));
+        var turn = Now - Volatile.Read(ref _probeSent);
+        Volatile.Write(ref _lastTurn, turn);
         Volatile.Write(ref _probes, 0);
-        NoteTurn(TimeSpan.FromMilliseconds(waited));
+        _metrics.Waited(TimeSpan.FromMilliseconds(Volatile.Read(ref _backlogWait) + LongestWait() + turn));
+        RejectLate();
         for (var count = 0; count < AdmitAtOnce && TakeNext() is { } next; count++)
         {
             next.Admit();
@@ -211,34 +196,8 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
 
         if (Waiting > 0)
         {
-            Probe(waited: 0);
+            Probe();
         }
-    }
-
-    /// <summary>
-    /// Records the delay from a TCP handshake to first service. The current queue wait is added to it.
-    /// </summary>
-    public void NoteTurn(TimeSpan waited)
-    {
-        if (_gatewayTurns is null || _turnsOfUsers is null)
-        {
-            return;
-        }
-
-        var milliseconds = (long)waited.TotalMilliseconds;
-        var now = Now;
-        long longest;
-        lock (_gate)
-        {
-            var users = _waiting.Age(isGateway: false, now);
-            longest = Math.Max(users, _waiting.Age(isGateway: true, now));
-            _gatewayClients = _gatewayClients.Next(milliseconds + longest, now, _gatewayTurns);
-            _users = _users.Next(milliseconds + users, now, _turnsOfUsers);
-            Volatile.Write(ref _gatewayUntil, _gatewayClients.StandsUntil);
-            Volatile.Write(ref _usersUntil, _users.StandsUntil);
-        }
-
-        _metrics.Waited(waited + TimeSpan.FromMilliseconds(longest));
     }
 
     /// <summary>Records how long a fully received message waited for its commit.</summary>
@@ -279,19 +238,38 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Sends a probe. Returns false if one is already in flight.</summary>
-    private bool Probe(long waited)
+    private AcceptQueue.Waiting? TakeRejected()
     {
-        if (Interlocked.CompareExchange(ref _probes, 1, 0) != 0)
+        lock (_gate)
         {
-            return false;
+            return _waiting.TakeRejected(Now);
         }
+    }
 
-        var now = Now;
-        Volatile.Write(ref _probeSince, now - waited);
-        Volatile.Write(ref _probeSent, now);
-        _send!(this);
-        return true;
+    private long LongestWait()
+    {
+        lock (_gate)
+        {
+            return _waiting.Age(Now);
+        }
+    }
+
+    private void RejectLate()
+    {
+        while (TakeRejected() is { } late)
+        {
+            late.Reject();
+        }
+    }
+
+    /// <summary>Sends a probe, unless one is already in flight.</summary>
+    private void Probe()
+    {
+        if (Interlocked.CompareExchange(ref _probes, 1, 0) == 0)
+        {
+            Volatile.Write(ref _probeSent, Now);
+            _send!(this);
+        }
     }
 
     private void GiveUpLost()
@@ -303,12 +281,9 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    private bool IsLate()
-    {
-        var late = _gatewayTurns!.Target / LateShare;
-        return Volatile.Read(ref _lastTurn) > late
-            || (Volatile.Read(ref _probes) != 0 && Now - Volatile.Read(ref _probeSent) > late);
-    }
+    private bool IsLate() =>
+        Volatile.Read(ref _lastTurn) > LateMilliseconds || Volatile.Read(ref _backlogWait) > BacklogMillisecondsMax
+        || (Volatile.Read(ref _probes) != 0 && Now - Volatile.Read(ref _probeSent) > LateMilliseconds);
 
     private static string Cause(ShedReason why) => why == ShedReason.Turn
         ? "connections wait too long to be served" : "messages wait too long to be committed";

@@ -6,6 +6,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// <summary>The ways in which the server ends a session: a timeout, a drain, a disabled account or a bug.</summary>
 internal sealed partial class SessionActor
 {
+    private bool IsIdle => !_driver!.IsBusy && _connection.IdleMilliseconds >= IdleGraceMilliseconds;
+
     /// <summary>Checks the logged-in user before more input is taken.</summary>
     /// <returns>False if the input has to wait for the check, or the session is ending.</returns>
     private bool CheckLogin(in ReadResult read)
@@ -70,9 +72,7 @@ internal sealed partial class SessionActor
 
     /// <summary>Returns the reason to disconnect the client now, or null if it may continue.</summary>
     private ConnectionEndReason? LastLineDue() =>
-        _connection.Expired is { } why ? why
-        : _isDraining && !_driver!.IsBusy && _connection.IdleMilliseconds >= DrainGraceMilliseconds
-            ? ConnectionEndReason.Draining : null;
+        _connection.Expired ?? (_isDraining && IsIdle ? ConnectionEndReason.Draining : null);
 
     private void SendLastLine(ConnectionEndReason why)
     {

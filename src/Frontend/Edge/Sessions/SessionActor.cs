@@ -17,8 +17,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 #pragma warning restore CA1001
 {
-    /// <summary>How long an idle client outside a transaction is left alone once the node drains.</summary>
-    private const long DrainGraceMilliseconds = 3_000;
+    /// <summary>How long an idle client outside a transaction is left alone by a drain or by rebalancing.</summary>
+    public const long IdleGraceMilliseconds = 3_000;
 
     private readonly EdgeServices _services;
     private readonly Connections _connections;
@@ -130,6 +130,10 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
                 break;
             case Signal signal when signal == Signal.Gone && _awaited.Now == Waiting.ForTime:
                 Close(ConnectionEndReason.ClientClosed);
+                break;
+            case Signal signal when signal == Signal.Dismiss && _awaited.Now == Waiting.ForInput && IsIdle:
+                _connection.Expire(ConnectionEndReason.Rebalanced);
+                Interrupt();
                 break;
             default:
                 WhileConnected(message);

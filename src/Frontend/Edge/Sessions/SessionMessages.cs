@@ -26,6 +26,9 @@ internal sealed class Signal : IDeadLetterSuppression
     /// </summary>
     public static readonly Signal Drain = new(nameof(Drain));
 
+    /// <summary>The node has too many sessions. This one ends if it is idle, and otherwise continues.</summary>
+    public static readonly Signal Dismiss = new(nameof(Dismiss));
+
     private readonly string _name;
 
     private Signal(string name) => _name = name;

@@ -59,10 +59,14 @@ internal sealed class IdleClock : IDisposable
     /// <summary>A snapshot of the open connections.</summary>
     public IEnumerable<ClientConnection> Connections() => _wheel.Owners().OfType<ClientConnection>();
 
-    /// <summary>Tells every connection that the node is draining.</summary>
-    public void RequestDrain()
+    /// <summary>The logged-in IMAP sessions. Their clients stay for hours, and reconnect when one is closed.</summary>
+    public IEnumerable<ClientConnection> LongLivedSessions() =>
+        Connections().Where(static connection => connection is { Login.Protocol: "imap", Ended: null, Expired: null });
+
+    /// <summary>Tells every connection, except the spared ones, that the node is draining.</summary>
+    public void RequestDrain(params IEnumerable<ClientConnection> spared)
     {
-        foreach (var connection in Connections())
+        foreach (var connection in Connections().Except(spared))
         {
             connection.NotifyDrain();
         }

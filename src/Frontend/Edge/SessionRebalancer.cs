@@ -1,0 +1,75 @@
+using System.Globalization;
+using MailCluster.Actors.Jobs;
+using MailCluster.Admin.Nodes;
+using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Frontend.Edge.Timers;
+using MailCluster.Frontend.Observability;
+using MailCluster.Frontend.Options;
+using MailCluster.Shared.Cluster;
+
+namespace MailCluster.Frontend.Edge;
+
+/// <summary>
+/// Compares this node's IMAP sessions with those of the others, and closes the idle ones that
+/// <see cref="SessionBalance"/> asks for. A node of 0.7.0 does not answer, and is left out.
+/// </summary>
+internal sealed class SessionRebalancer(
+    IdleClock clock, NodeQuestions questions, NodeStatus status, MailClusterOptions options,
+    ILogger<SessionRebalancer> log) : INodeAnswerer
+{
+    public const string Kind = "session-count";
+
+    /// <summary>The intervals between two comparisons while the node closes no sessions.</summary>
+    private const int QuietIntervals = 30;
+
+    /// <summary>The intervals that the load balancer gets to notice a new node.</summary>
+    private const int SettlingIntervals = 3;
+
+    private readonly SessionBalance _balance = new();
+    private readonly TimeSpan _interval = options.Cluster.RebalanceInterval;
+
+    /// <summary>The scope makes the job run when a node has joined, because shards move then.</summary>
+    public IEnumerable<Job> CreateJobs() => options.Store.Kind == StoreKind.Sqlite || _interval == TimeSpan.Zero ? [] :
+    [
+        new("session-rebalancing", JobScope.Shard, QuietIntervals * _interval, (_, stop) => RunAsync(stop))
+        {
+            WakeDelay = SettlingIntervals * _interval,
+        },
+    ];
+
+    /// <summary>Returns the number of sessions, or an empty text if this node should get no more.</summary>
+    public string Answer(string argument) => status is { Reasons: [], Shortages: [] }
+        ? clock.LongLivedSessions().Count().ToString(CultureInfo.InvariantCulture) : "";
+
+    private async Task<JobStep> RunAsync(CancellationToken cancellationToken)
+    {
+        if (!status.IsServing || (!_balance.IsActive && clock.LongLivedSessions().Count() <= SessionBalance.ExcessMin))
+        {
+            return JobStep.Done;
+        }
+
+        var others = (await questions.AskAsync(Kind, "imap", cancellationToken)).Answers
+            .Where(answer => answer.Node != options.Node.Name && answer.Text.Length > 0).ToDictionary(
+                static answer => answer.Node, static answer => int.Parse(answer.Text, CultureInfo.InvariantCulture));
+        var sessions = clock.LongLivedSessions().ToList();
+        var idle = sessions.FindAll(static session => session.IdleMilliseconds >= SessionActor.IdleGraceMilliseconds);
+        var wasActive = _balance.IsActive;
+        var step = _balance.Next(sessions.Count, idle.Count, others, TimeSpan.FromMilliseconds(clock.Milliseconds));
+        if (step.HasGivenUp)
+        {
+            EdgeLog.RebalancingPaused(log, _balance.Backoff);
+        }
+        else if (_balance.IsActive && !wasActive)
+        {
+            EdgeLog.Rebalancing(log, sessions.Count, step.Mean);
+        }
+
+        // The oldest go first, so that a client that returns to this node is not disconnected again.
+        foreach (var session in idle.OrderBy(static session => session.Id).Take(step.Dismissals))
+        {
+            session.DismissIfIdle();
+        }
+
+        return _balance.IsActive ? JobStep.More(pause: _interval) : JobStep.Done;
+    }
+}
