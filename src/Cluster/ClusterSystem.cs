@@ -44,6 +44,7 @@ internal sealed class ClusterSystem : IClusterSystem
         _owners = owners;
         _identity = identity;
         _claims = new(dependencies, lease, owners);
+        TransportBuffers.Configure();
         _system = NodeActors.Create(
             ClusterAddress.System, identity.Node,
             ClusterSettings.Of(lease.Self, dependencies.Options, identity.Address),
@@ -70,6 +71,7 @@ internal sealed class ClusterSystem : IClusterSystem
             made._system, identity.Entities, made._claims,
             new ShardPlacement(address => made._draining.Contains(address), made._placement)).ConfigureAwait(false);
         links.Join(identity.Identity with { Self = lease.Self }, made._system, identity.Entities.Relay!);
+        made._system.ActorOf(Props.Create<ClusterPace>(links, dependencies.Time), "pace");
         return made;
     }
 

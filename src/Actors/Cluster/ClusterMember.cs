@@ -81,7 +81,7 @@ internal sealed class ClusterMember : IAsyncDisposable
         Take(await _joining.JoinAsync(cancellationToken));
         _watching = _watch.RunAsync(_stop.Token);
         _clock = _dependencies.Time.CreateTimer(
-            _ => LookAtLease(), null, _dependencies.Options.PollEvery, _dependencies.Options.PollEvery);
+            _ => WatchLease(), null, _dependencies.Options.PollEvery, _dependencies.Options.PollEvery);
         return _held!.Lease.Self;
     }
 
@@ -314,6 +314,15 @@ internal sealed class ClusterMember : IAsyncDisposable
         {
             // The node is stopping, which is not a lost lease. The lease expires or the node is marked as down.
             await Task.Delay(Timeout.InfiniteTimeSpan, _dependencies.Time, CancellationToken.None);
+        }
+    }
+
+    private void WatchLease()
+    {
+        LookAtLease();
+        if (LeaseLeft > ClusterStability.Interval * 2)
+        {
+            _clock?.Change(ClusterStability.Interval * 2, _dependencies.Options.PollEvery);
         }
     }
 

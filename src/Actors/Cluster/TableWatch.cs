@@ -14,6 +14,7 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
 
     private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+    private readonly ClusterStability _stability = new();
     private bool _hasFailed;
 
     /// <summary>Requests a read because the table may have changed.</summary>
@@ -57,7 +58,9 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
             var table = await dependencies.Store.ReadAsync(both.Token);
             _hasFailed = false;
             wasRead(table, began);
-            var next = dependencies.Options.PollEvery;
+            var next = _stability.Observe(table, dependencies.Time.GetElapsedTime(0))
+                ? ClusterStability.Interval
+                : dependencies.Options.PollEvery;
             foreach (var node in table.Nodes)
             {
                 var end = node.LeaseLeft - dependencies.Time.GetElapsedTime(began) + JustAfter;
@@ -75,6 +78,7 @@ internal sealed class TableWatch(MemberDependencies dependencies, Action<Cluster
         }
         catch (Exception failure)
         {
+            _stability.Reset();
             dependencies.Metrics.ReadFailed();
             if (!_hasFailed)
             {

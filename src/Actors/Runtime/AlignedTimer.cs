@@ -17,9 +17,12 @@ internal static class AlignedTimer
         return TimeSpan.FromMilliseconds(next < period / 10 ? next + period : next);
     }
 
+    public static TimeSpan UntilNext(TimeProvider time, TimeSpan interval) =>
+        UntilNext((long)time.GetElapsedTime(0).TotalMilliseconds, interval);
+
     /// <param name="isOver">Ends the timer when it returns true.</param>
     public static void Start(
-        TimeProvider time, TimeSpan delay, TimeSpan interval, Func<bool> isOver, Action action,
+        TimeProvider time, TimerThrottle throttle, TimeSpan delay, TimeSpan interval, Func<bool> isOver, Action action,
         CancellationToken cancellationToken)
     {
         ITimer timer = null!;
@@ -35,8 +38,11 @@ internal static class AlignedTimer
                 return;
             }
 
-            var now = (long)time.GetElapsedTime(0).TotalMilliseconds;
-            timer.Change(UntilNext(now, interval), Timeout.InfiniteTimeSpan);
+            if (!throttle.TryHold(Fire))
+            {
+                timer.Change(UntilNext(time, interval), Timeout.InfiniteTimeSpan);
+            }
+
             action();
         }
     }

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Runtime;
 
@@ -16,15 +17,17 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
     private readonly TimeProvider _time = NodeSetup.Starting.Time;
     private readonly long _started;
-    private readonly bool _alignsTimers;
     private volatile bool _isOver;
 
     public TimeProviderScheduler(Config config, ILoggingAdapter log)
         : base(config, log)
     {
         _started = _time.GetTimestamp();
-        _alignsTimers = config.GetBoolean("mailcluster.align-timers");
+        Throttle = config.GetBoolean("mailcluster.align-timers") ? new(_time, ClusterStability.Interval) : null;
     }
+
+    /// <summary>Null unless this actor system aligns its timers, as the cluster's does.</summary>
+    internal TimerThrottle? Throttle { get; }
 
     public override TimeSpan MonotonicClock => _time.GetElapsedTime(_started);
 
@@ -33,7 +36,11 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
     protected override DateTimeOffset TimeNow => _time.GetUtcNow();
 
     /// <summary>Stops all timers from firing after the actor system has terminated.</summary>
-    public void Dispose() => _isOver = true;
+    public void Dispose()
+    {
+        _isOver = true;
+        Throttle?.Dispose();
+    }
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable? cancelable) =>
@@ -67,9 +74,9 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
         // A timer must not keep the caller's execution context alive.
         using var _ = ExecutionContext.IsFlowSuppressed() ? default : ExecutionContext.SuppressFlow();
-        if (_alignsTimers && AlignedTimer.Suits(interval))
+        if (Throttle is { } throttle && AlignedTimer.Suits(interval))
         {
-            AlignedTimer.Start(_time, delay, interval, () => _isOver, action, cancelable?.Token ?? default);
+            AlignedTimer.Start(_time, throttle, delay, interval, () => _isOver, action, cancelable?.Token ?? default);
             return;
         }
 
