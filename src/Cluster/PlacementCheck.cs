@@ -25,6 +25,12 @@ internal sealed class PlacementCheck(TimeSpan patience, TimeProvider time, Actio
 
     public Address? OwnerOf(string shard) => _latest.Owners.GetValueOrDefault(shard)?.Node;
 
+    /// <summary>Returns the groups that Akka has placed nowhere, although their owner has a region.</summary>
+    /// <param name="placed">The groups that Akka has placed on each node.</param>
+    public IEnumerable<string> FindForgotten(IReadOnlyList<(Address Node, IImmutableList<string> Shards)> placed) =>
+        _latest.Owners.ExceptBy(placed.SelectMany(static region => region.Shards), static group => group.Key)
+            .Where(group => placed.Any(region => region.Node == group.Value.Node)).Select(static group => group.Key);
+
     /// <summary>
     /// Returns the groups that Akka has placed on one node while another has kept them. Only a new read of the table
     /// counts, so nothing is returned while the database is unavailable. Call it from one thread at a time.

@@ -22,16 +22,26 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
     /// <summary>Shard groups moved at a time when rebalancing, so that a new node takes its share quickly.</summary>
     private const int BalancedAtOnce = 16;
 
+    /// <summary>
+    /// The request that makes the coordinator place a shard. Akka keeps it internal, and a region sends it only for a
+    /// shard whose place it does not know.
+    /// </summary>
+    private static readonly Type GetShardHome = typeof(ShardRegion).Assembly.GetType(
+        "Akka.Cluster.Sharding.ShardCoordinator+GetShardHome", throwOnError: true)!;
+
     private readonly IShardAllocationStrategy _min =
         ShardAllocationStrategy.LeastShardAllocationStrategy(BalancedAtOnce, 1.0);
 
     /// <summary>The shards that were told to leave their owner. The table may not show that yet.</summary>
     private readonly HashSet<string> _moving = [];
     private Address _self = Address.AllSystems;
+    private Action<string> _place = static _ => { };
 
     public void Start(ActorSystem system)
     {
         _self = Akka.Cluster.Cluster.Get(system).SelfAddress;
+        var coordinator = system.ActorSelection($"/system/sharding/{MailRegion.Name}Coordinator/singleton/coordinator");
+        _place = shard => coordinator.Tell(Activator.CreateInstance(GetShardHome, shard)!, system.IgnoreRef);
         (_min as IActorSystemDependentAllocationStrategy)?.Start(system);
     }
 
@@ -54,8 +64,15 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
         IImmutableSet<string> rebalanceInProgress)
     {
-        var misplaced =
-            check.FindMisplaced(currentShardAllocations.Select(region => (AddressOf(region.Key), region.Value)));
+        var placed = currentShardAllocations.Select(region => (AddressOf(region.Key), region.Value)).ToList();
+
+        // The coordinator moves only shards that it has placed, so a forgotten one would never leave a draining node.
+        foreach (var forgotten in check.FindForgotten(placed))
+        {
+            _place(forgotten);
+        }
+
+        var misplaced = check.FindMisplaced(placed);
         if (misplaced.Count > 0)
         {
             _moving.ExceptWith(misplaced);

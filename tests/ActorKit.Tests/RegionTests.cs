@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Reflection;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Streams.TestKit;
@@ -7,6 +8,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -209,13 +211,8 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         await own.InitializeAsync();
         try
         {
-            var coordinator = await ((ActorRefWithCell)own.One.Region).Underlying.System
-                .ActorSelection("/system/sharding/mailCoordinator/singleton/coordinator").ResolveOne(Timeout);
-            async Task<IActorRef> HomeAsync(int group)
-            {
-                var home = await coordinator.Ask<object>(CoordinatorMessage("GetShardHome", group), Timeout);
-                return (IActorRef)home.GetType().GetField("Ref")!.GetValue(home)!;
-            }
+            var coordinator = await CoordinatorAsync(own);
+            Task<IActorRef> HomeAsync(int group) => RegionOfAsync(coordinator, group);
 
             // One group of each node at a time, so that Akka sees no reason to rebalance meanwhile.
             var groups = Enumerable.Range(0, ShardGroup.Count)
@@ -236,6 +233,51 @@ public sealed class RegionTests(TwoNodes cluster) : ActorKit, IClassFixture<TwoN
         {
             await own.DisposeAsync();
         }
+    }
+
+    [Fact]
+    public async Task A_drain_of_a_stable_cluster_ends_the_throttle_and_moves_a_group_that_the_coordinator_forgot()
+    {
+        var own = new TwoNodes();
+        await own.InitializeAsync();
+        try
+        {
+            // In a stable cluster, no region has a request pending that would remind the coordinator.
+            var throttle = ((TimeProviderScheduler)SystemOf(own.One).Scheduler).Throttle!;
+            await AwaitAssertAsync(() => Assert.True(throttle.IsOn), Timeout, TimeSpan.FromMilliseconds(500));
+            Forget(await CoordinatorAsync(own), ShardGroup.Of(ShardId.Of(MailboxAt(own.Two))));
+
+            Assert.True(await own.Two.Member.DrainAsync(CancellationToken.None).WaitAsync(Timeout));
+
+            Assert.False(throttle.IsOn);
+            AwaitCondition(() => own.One.ShardGroups == ShardGroup.Count, Timeout, Often);
+        }
+        finally
+        {
+            await own.DisposeAsync();
+        }
+    }
+
+    /// <summary>Edits the state of an idle coordinator. After ShardStopped, it would place the group again.</summary>
+    private static void Forget(IActorRef coordinator, ShardGroup group)
+    {
+        const BindingFlags Any = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+        var actor = typeof(ActorCell).GetProperty("Actor", Any)!.GetValue(((ActorRefWithCell)coordinator).Underlying)!;
+        var logic = actor.GetType().GetField("_baseImpl", Any)!.GetValue(actor)!;
+        var state = logic.GetType().GetProperty("State", Any)!;
+        state.SetValue(logic, state.PropertyType.GetMethod("Updated", Any)!
+            .Invoke(state.GetValue(logic), [CoordinatorMessage("ShardHomeDeallocated", group.Number)]));
+    }
+
+    private static ActorSystem SystemOf(RegionNode node) => ((ActorRefWithCell)node.Region).Underlying.System;
+
+    private static Task<IActorRef> CoordinatorAsync(TwoNodes nodes) => SystemOf(nodes.One)
+        .ActorSelection("/system/sharding/mailCoordinator/singleton/coordinator").ResolveOne(Timeout);
+
+    private static async Task<IActorRef> RegionOfAsync(IActorRef coordinator, int group)
+    {
+        var home = await coordinator.Ask<object>(CoordinatorMessage("GetShardHome", group), Timeout);
+        return (IActorRef)home.GetType().GetField("Ref")!.GetValue(home)!;
     }
 
     /// <summary>Creates a message of the coordinator's protocol, whose types Akka keeps internal.</summary>
