@@ -9,6 +9,9 @@ namespace MailCluster.Actors.Limits;
 /// </summary>
 internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time, LimitKey.Comparer comparer)
 {
+    /// <summary>A name's successful logins from one address are recorded this often per lifetime: hourly.</summary>
+    private const int RecordsPerLifetime = 24;
+
     private readonly Lock _gate = new();
     private readonly long _started = time.GetTimestamp();
     private readonly ExpiringMap<LimitKey, FailureLevel> _unknownSources =
@@ -46,7 +49,11 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
             var now = Now;
             if (from is { } source && _known.TryGet(new(subject, source), now, out var own))
             {
-                return Weigh(own, now, limit, isKnown: true);
+                var age = now - own.ForgottenAt;
+                return Weigh(own, now, limit, isKnown: true) with
+                {
+                    IsSuccessRecorded = age >= 0 && age < Options.KnownLifetime.Ticks / RecordsPerLifetime,
+                };
             }
 
             _unknownSources.TryGet(subject, now, out var all);
@@ -81,7 +88,9 @@ internal sealed class LogonFailures(LogonLimitOptions options, TimeProvider time
     {
         lock (_gate)
         {
-            _known.Set(new(subject, from), default, Now);
+            // This level counts no failure, and tells the age of the record.
+            var now = Now;
+            _known.Set(new(subject, from), new FailureLevel(ForgottenAt: now), now);
         }
     }
 

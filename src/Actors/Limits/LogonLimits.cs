@@ -63,6 +63,15 @@ public sealed class LogonLimits
     public void Succeeded(LogonName name, SourceKey source) =>
         Notify(LimitKey.Of(name), source, isSuccess: true);
 
+    /// <summary>Records a successful login, unless its verdict shows that the record is up to date.</summary>
+    internal void Succeeded(LogonName name, SourceKey source, LogonVerdict verdict)
+    {
+        if (!verdict.IsSuccessRecorded)
+        {
+            Succeeded(name, source);
+        }
+    }
+
     private async ValueTask<LogonVerdict> AskAsync(LimitKey subject, SourceKey? from)
     {
         try

@@ -11,6 +11,16 @@ public readonly record struct LogonVerdict(TimeSpan Delay, bool IsRefused, bool 
     /// <summary>No delay and no refusal: the usual verdict.</summary>
     public static readonly LogonVerdict Free;
 
+    /// <summary>
+    /// True if a success need not be recorded, because a recent one is and no failure counts. Equality ignores it.
+    /// </summary>
+    internal bool IsSuccessRecorded { get; init; }
+
+    public bool Equals(LogonVerdict other) =>
+        (Delay, IsRefused, IsKnown) == (other.Delay, other.IsRefused, other.IsKnown);
+
+    public override int GetHashCode() => (Delay, IsRefused, IsKnown).GetHashCode();
+
     internal LogonVerdict Or(LogonVerdict other) =>
         new(Delay > other.Delay ? Delay : other.Delay, IsRefused || other.IsRefused, IsKnown);
 }

@@ -18,6 +18,15 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     /// <summary>The permits in one part of a report, which then takes about 40 KB.</summary>
     private const int PermitsPerPart = 1000;
 
+    /// <summary>
+    /// A periodic round reports to only this many other owners, in turn, so that the messages do not grow with the
+    /// square of the nodes.
+    /// </summary>
+    private const int OwnersPerRound = 2;
+
+    /// <summary>Releases get lost when a shard moves or a link fails. This many rounds then go to all owners.</summary>
+    private const int FullRoundsAfterChange = 2;
+
     private static readonly TimeSpan GatherInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly SourceDependencies _dependencies;
@@ -27,12 +36,14 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     private readonly LimitsMetrics _metrics;
     private readonly ShardHome[] _owners = new ShardHome[MailboxId.Shards];
     private readonly List<ShardReports> _begun = [];
+    private int _fullRounds;
+    private int _nextOwner;
 
     public PermitReporter(SourceDependencies dependencies, HeldPermits held, LimitsMetrics metrics)
     {
         (_dependencies, _relay, _reports, _held, _metrics) =
             (dependencies, dependencies.Shards.Relay!, dependencies.Reports!, held, metrics);
-        Receive<Tick>(tick => tick == Tick.Report, _ => Report(static (_, _) => true));
+        Receive<Tick>(tick => tick == Tick.Report, _ => ReportRound());
         Receive<Tick>(tick => tick == Tick.HomesChanged, _ => Report(HasMovedWithPermits));
         Receive<Tick>(tick => tick == Tick.NodesChanged, _ => ForgetDeadNodes());
         Receive<Tick>(tick => tick == Tick.Gather, _ => Gather());
@@ -104,11 +115,13 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
     {
         var hasMoved = _owners[shard.Number] != owner;
         _owners[shard.Number] = owner;
+        _fullRounds = hasMoved ? FullRoundsAfterChange : _fullRounds;
         return hasMoved && owner.Kind == HomeKind.There && _held.HasAny(shard);
     }
 
     private void OnLinked(NodePeer peer)
     {
+        _fullRounds = FullRoundsAfterChange;
         Report((_, owner) => owner.Peer == peer);
         Ask(_reports.All);
     }
@@ -133,7 +146,34 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
         GatherLater();
     }
 
-    private void Report(Func<ShardId, ShardHome, bool> isDue)
+    private void ReportRound()
+    {
+        var due = ShardsByOwner(static (_, _) => true);
+        if (_fullRounds == 0 && due.Count > OwnersPerRound)
+        {
+            var others = due.Keys.Where(owner => owner != _relay.Owners.Self).ToList();
+            _nextOwner = (_nextOwner + OwnersPerRound) % others.Count;
+            for (var skipped = OwnersPerRound; skipped < others.Count; skipped++)
+            {
+                due.Remove(others[(_nextOwner + skipped) % others.Count]);
+            }
+        }
+
+        _fullRounds = Math.Max(_fullRounds - 1, 0);
+        Send(due);
+    }
+
+    private void Report(Func<ShardId, ShardHome, bool> isDue) => Send(ShardsByOwner(isDue));
+
+    private void Send(OrderedDictionary<NodePeer, List<ShardEpoch>> due)
+    {
+        foreach (var (owner, shards) in due)
+        {
+            Send(owner, [.. shards]);
+        }
+    }
+
+    private OrderedDictionary<NodePeer, List<ShardEpoch>> ShardsByOwner(Func<ShardId, ShardHome, bool> isDue)
     {
         // This runs after every move of a shard group, and usually finds nothing.
         OrderedDictionary<NodePeer, List<ShardEpoch>> due = [];
@@ -153,10 +193,7 @@ internal sealed class PermitReporter : ReceiveActor, IWithTimers
             }
         }
 
-        foreach (var (owner, shards) in due)
-        {
-            Send(owner, [.. shards]);
-        }
+        return due;
     }
 
     private void Send(NodePeer owner, ImmutableArray<ShardEpoch> shards)

@@ -52,7 +52,7 @@ public sealed record SourceLimitOptions
 
     /// <summary>
     /// How often a node reports its connection permits to every shard owner. This bounds how long a lost message leaves
-    /// a count wrong. Default 5 s.
+    /// a count wrong. Default 5 s. In a large cluster where nothing moves, the owners get their reports in turn.
     /// </summary>
     public TimeSpan ReportInterval { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -163,10 +163,11 @@ internal abstract class MailboxEntity : UntypedActor
             case MailboxProtocol.IRequest request:
                 State(request);
                 break;
-            case WatchMailbox:
+            case WatchMailbox watch:
                 if (isRemote && Dependencies.Owners.Find(_live.Shard).Kind == HomeKind.Here)
                 {
-                    (_subscribers ??= new MailboxSubscribers(Mailbox, Dependencies, relay!)).Subscribe(envelope.From);
+                    _subscribers ??= new MailboxSubscribers(Mailbox, Dependencies, relay!);
+                    _subscribers.Subscribe(envelope.From, watch);
                 }
 
                 break;

@@ -26,7 +26,7 @@ internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies 
 
     public bool IsEmpty => _nodes.IsEmpty;
 
-    public void Subscribe(NodePeer node)
+    public void Subscribe(NodePeer node, WatchMailbox watch)
     {
         var isKnown = _nodes.Any(one => one.Node == node);
         if (!isKnown && !dependencies.Subscriptions.TryAdd())
@@ -42,8 +42,11 @@ internal sealed class MailboxSubscribers(MailboxId mailbox, MailboxDependencies 
 
         _nodes = _nodes.RemoveAll(one => one.Node == node).Add((node, relay.Time.GetTimestamp()));
 
-        // A renewal repeats the last notification, which may have been lost.
-        Notify(node, isKnown ? _last : NewSubscription);
+        // A renewal repeats the last notification, unless it shows that the node has received it.
+        if (!isKnown || !watch.HasNotifiedModseq || watch.NotifiedModseq != _last.Value)
+        {
+            Notify(node, isKnown ? _last : NewSubscription);
+        }
     }
 
     public void DropExpired() => Drop(since => relay.Time.GetElapsedTime(since) > Lifetime);

@@ -3,6 +3,7 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes;
 using MailCluster.Shared;
+using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing.Cluster;
 using Xunit;
@@ -225,6 +226,58 @@ public sealed class FolderWatchTests
                 await Task.Delay(TimeSpan.FromSeconds(1), run.Scheduler.Time);
             }
         });
+    }
+
+    [Theory]
+    [InlineData(4, 100)]
+    [InlineData(5, 2)]
+    public void Renewals_travel_together_to_a_new_node_and_repeat_a_lost_notification(int wireVersion, int messages)
+    {
+        var run = new MailClusterRun();
+        var (id, incarnation) = run.One.Self;
+        run.Two.Homes.Nodes = [new(id, "one", incarnation, "", NodeState.Up, TimeSpan.MaxValue, "", wireVersion)];
+        using var home = new OpenFolders(new Inboxes(run.Database), run.One.Region);
+        using var elsewhere = new OpenFolders(new Inboxes(run.Database), run.Two.Region);
+        run.Scheduler.Run(async () =>
+        {
+            var inboxes = Enumerable.Range(1, int.MaxValue).Select(number => new MailboxId(number))
+                .Where(mailbox => ShardId.Of(mailbox) == ShardId.Of(Alice)).Take(50)
+                .Select(mailbox => elsewhere.Open(mailbox, FolderId.Inbox)).ToList();
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            await run.One.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            var (before, version) = (run.Network.Arrived.Sum(), inboxes[0].Version);
+
+            await run.WaitAsync(TimeSpan.FromSeconds(10 * 20));
+            Assert.Equal(10 * messages, run.Network.Arrived.Sum() - before);
+
+            run.One.LosesMessages = true;
+            await run.One.DeliverAsync(Alice);
+            await run.WaitAsync(TimeSpan.FromSeconds(1));
+            run.One.LosesMessages = false;
+            Assert.Equal(version, inboxes[0].Version);
+            await run.WaitAsync(TimeSpan.FromSeconds(20));
+            Assert.Equal(version + 1, inboxes[0].Version);
+        });
+    }
+
+    [Fact]
+    public void A_delivery_a_POP3_login_and_a_subscription_cost_two_messages_each_at_a_passivated_mailbox()
+    {
+        var run = new MailClusterRun();
+        using var elsewhere = new OpenFolders(new Inboxes(run.Database), run.Two.Region);
+        Func<Task>[] clients =
+        [
+            () => run.Two.DeliverAsync(Alice), () => run.Two.OpenAsync(Alice),
+            () => elsewhere.ReadAsync(Alice, FolderId.Inbox).AsTask(),
+        ];
+        foreach (var client in clients)
+        {
+            var before = run.Network.Arrived.Sum();
+            run.Scheduler.Run(client);
+            run.Scheduler.Advance(TimeSpan.FromMinutes(15));
+            Assert.Equal(2, run.Network.Arrived.Sum() - before);
+        }
     }
 
     private static SelectedFolder Select(OpenFolders folders, TimeProvider time) =>

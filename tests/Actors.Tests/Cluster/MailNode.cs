@@ -29,7 +29,10 @@ internal sealed class MailNode
         var meters = new QuietMeters();
         var log = NullLoggerFactory.Instance;
         var system = SimulatedActors.Start(run.Scheduler.Post, run.Scheduler.Time, log, meters);
-        var transport = new SimulatedTransport(run.Network, self, Homes, system, meters, log);
+        var transport = new SimulatedTransport(run.Network, self, Homes, system, meters, log)
+        {
+            Alter = message => LosesMessages ? null : message,
+        };
         Links = transport.Links;
         Region = new MailboxRegion(
             transport.Entities, run.Database, Lane, new MailboxOptions(), new MailboxMetrics(meters), log,
@@ -46,6 +49,9 @@ internal sealed class MailNode
     }
 
     public NodePeer Self { get; }
+
+    /// <summary>While it is set, all that the node sends is lost, although its links stay up.</summary>
+    public bool LosesMessages { get; set; }
 
     public Task Died => _died.Task;
 

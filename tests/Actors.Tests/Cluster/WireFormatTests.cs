@@ -150,6 +150,9 @@ public sealed class WireFormatTests : ISourceRefSerializer
         ["logon-judged"] = new LogonVerdict(TimeSpan.FromMilliseconds(250), true, true),
         ["logon-failed"] = new SourceProtocol.LogonFailed(null),
         ["logon-succeeded"] = new SourceProtocol.LogonSucceeded(Source),
+        ["logon-recorded"] = new LogonVerdict(TimeSpan.Zero, false, true) { IsSuccessRecorded = true },
+        ["renew-watches"] = new RenewWatches { Watches = { new WatchMailbox { Mailbox = 3, NotifiedModseq = 0 } } },
+        ["watches-renewed"] = new WatchesRenewed { Mailboxes = { 3, 4 } },
     };
 
     private readonly EntityRelay _relay;

@@ -35,6 +35,7 @@ internal static class SourceWire
                 DelayMilliseconds = (long)verdict.Delay.TotalMilliseconds,
                 IsRefused = verdict.IsRefused,
                 IsKnown = verdict.IsKnown,
+                IsSuccessRecorded = verdict.IsSuccessRecorded,
             },
         },
         _ => null,
@@ -65,7 +66,10 @@ internal static class SourceWire
         Kind.LogonEnded when !body.LogonEnded.IsSuccess => new SourceProtocol.LogonFailed(Read(body.LogonEnded)),
         Kind.LogonEnded when Read(body.LogonEnded) is { } from => new SourceProtocol.LogonSucceeded(from),
         Kind.LogonJudged when body.LogonJudged is var judged =>
-            new LogonVerdict(TimeSpan.FromMilliseconds(judged.DelayMilliseconds), judged.IsRefused, judged.IsKnown),
+            new LogonVerdict(TimeSpan.FromMilliseconds(judged.DelayMilliseconds), judged.IsRefused, judged.IsKnown)
+            {
+                IsSuccessRecorded = judged.IsSuccessRecorded,
+            },
         _ => null,
     };
 

@@ -24,8 +24,8 @@ internal interface ISourceRefSerializer
 internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSerializer streams)
 {
     /// <summary>
-    /// The wire version that this program speaks. Version 4 adds delivery fields and write keys. Version 5 has the same
-    /// frames, and shows that the node reads the sent counts of overlapping commits.
+    /// The wire version that this program speaks. Version 4 adds delivery fields and write keys. Version 5 renews
+    /// subscriptions together, and shows that the node reads the sent counts of overlapping commits.
     /// </summary>
     public const int Version = 5;
 

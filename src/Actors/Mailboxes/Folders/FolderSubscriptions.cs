@@ -30,6 +30,8 @@ internal sealed class FolderSubscriptions : IDisposable
         _retries = relay.Time.CreateTimer(_ => Retry(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         relay.Handle<MailboxHasChanged>((sent, changed) => OnChanged(sent.From, changed));
         relay.Handle<WatchEnded>((_, ended) => OnEnded(ended));
+        relay.Handle<RenewWatches>((sent, renewals) => WatchRenewals.Receive(relay, sent.From, renewals));
+        relay.Handle<WatchesRenewed>((sent, renewed) => OnRenewed(sent.From, renewed));
         relay.Owners.Changed += () => Check(isRenewal: false);
         relay.LinkUp += _ => Check(isRenewal: false);
         relay.LinkDown += OnLinkDown;
@@ -111,12 +113,18 @@ internal sealed class FolderSubscriptions : IDisposable
 
     private void Check(bool isRenewal)
     {
+        List<(NodePeer Owner, WatchMailbox Watch)> renewals = [];
         foreach (var (mailbox, subscription) in All())
         {
             var owner = OwnerOf(mailbox);
             var isInDoubt = owner.Epoch != subscription.Epoch || !IsNotifiedOf(mailbox);
             subscription.Epoch = owner.Epoch;
-            if (isRenewal || (isInDoubt && owner.Kind == HomeKind.There))
+            if (isRenewal && !isInDoubt && owner.Kind == HomeKind.There && owner.Peer == subscription.Owner
+                && WatchRenewals.AreReadBy(_relay, owner.Peer))
+            {
+                renewals.Add((owner.Peer, new() { Mailbox = mailbox.Value, NotifiedModseq = subscription.Modseq }));
+            }
+            else if (isRenewal || (isInDoubt && owner.Kind == HomeKind.There))
             {
                 Subscribe(mailbox);
             }
@@ -125,6 +133,23 @@ internal sealed class FolderSubscriptions : IDisposable
             {
                 // The previous owner may not have sent its last notifications, or this one cannot be reached.
                 Array.ForEach(_foldersOf(mailbox), static folder => folder.Doubt());
+            }
+        }
+
+        foreach (var owner in renewals.GroupBy(static one => one.Owner, static one => one.Watch))
+        {
+            WatchRenewals.Send(_relay, owner.Key, owner);
+        }
+    }
+
+    /// <summary>A subscription that is not confirmed here falls into doubt, and is then renewed by itself.</summary>
+    private void OnRenewed(NodePeer owner, WatchesRenewed renewed)
+    {
+        foreach (var mailbox in renewed.Mailboxes.Select(static number => new MailboxId(number)))
+        {
+            if (Find(mailbox) is { } subscription && subscription.Owner == owner && IsNotifiedOf(mailbox))
+            {
+                subscription.NotifiedAt = _relay.Time.GetTimestamp();
             }
         }
     }
@@ -161,6 +186,7 @@ internal sealed class FolderSubscriptions : IDisposable
 
         var wasHeard = IsNotifiedOf(mailbox) && changed.Modseq != MailboxSubscribers.NewSubscription.Value;
         (subscription.Owner, subscription.NotifiedAt) = (owner, _relay.Time.GetTimestamp());
+        subscription.Modseq = Math.Max(changed.Modseq, 0);
 
         // A late notification from the previous owner does not confirm the subscription at the new one.
         subscription.IsUnconfirmed &= OwnerOf(mailbox).Peer != owner;
@@ -187,6 +213,9 @@ internal sealed class FolderSubscriptions : IDisposable
 
         /// <summary>The node that sent the last notification.</summary>
         public NodePeer Owner { get; set; }
+
+        /// <summary>The MODSEQ of the last notification, or 0 if it had none.</summary>
+        public long Modseq { get; set; }
 
         public long NotifiedAt { get; set; } = Never;
 

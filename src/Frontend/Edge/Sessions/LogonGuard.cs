@@ -18,7 +18,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private LogonName? _name;
     private string _user = "";
     private string? _why;
-    private bool _isKnown;
+    private (LogonName? Name, LogonVerdict Verdict) _judged;
     private bool _isTrying;
     private bool _isRecorded;
     private int _failures;
@@ -84,7 +84,8 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     {
         if (_isTrying && _name is { } name)
         {
-            _limits.Succeeded(name, Source);
+            // A token can prove another name than the one that was judged.
+            _limits.Succeeded(name, Source, _judged.Name == name ? _judged.Verdict : LogonVerdict.Free);
         }
 
         if (_isTrying)
@@ -108,7 +109,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
     private void Follow(in LogonVerdict verdict, SaslStep.Question question, Action<SaslAnswer> then)
     {
-        _isKnown = verdict.IsKnown;
+        _judged = (_name, verdict);
         if (verdict.IsRefused)
         {
             // Too many logins have failed, so return a temporary failure without checking the password.
@@ -178,14 +179,14 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         Trace(_why ?? "wrong password");
         if (isCounted)
         {
-            _limits.Failed(_name, Source, _isKnown || IsSourceShared);
+            _limits.Failed(_name, Source, _judged.Verdict.IsKnown || IsSourceShared);
         }
 
         Forget();
     }
 
     private void Forget() =>
-        (_name, _user, _why, _isKnown, _isTrying) = (null, "", null, false, false);
+        (_name, _user, _why, _judged, _isTrying) = (null, "", null, default, false);
 
     private void Trace(string reason) =>
         services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
