@@ -6,7 +6,7 @@ dovecot-pop3d dovecot-lmtpd dovecot-sieve postgresql dnsmasq-base python3-dkim p
 
 Each host has a network of its own. All are prepared at once: every user logs in, and those who will be measured make a
 full visit. Each host then gets no client for a quarter of an hour. After that the hosts are measured in turns, with all
-their processes on one core. MailCluster is then restarted node by node, and measured again. A run takes 35 minutes.
+their processes on one core. MailCluster is then restarted node by node, and measured again. A run takes 40 minutes.
 
 The exit code is 1 if a measured client failed, or if an acknowledged message is missing.
 """
@@ -38,6 +38,7 @@ CPU, COLD_CPU = ("CPU time per client", "CPU ms"), ("The same just after a resta
 STATEMENTS, MEMORY = ("SQL statements per client", "number"), ("Memory", "MiB")
 IDLE_CPU, WAKE_UPS = ("CPU time without clients", "ms/s"), ("Wake-ups without clients", "1/s")
 FAILED, WRONG = ("Failed clients", "count"), ("Acknowledged messages that are missing or wrong", "count")
+REPEATED = ("Failed attempts during the preparation, at full load", "count")
 CLUSTER_BUDGETS = {STATEMENTS: 10, MEMORY: 750, IDLE_CPU: 40, WAKE_UPS: 567}
 RATIOS_MIN, COLD_RATIO_MAX = {"node": 3, "cluster": 1.2}, 1.3
 FORK = multiprocessing.get_context("fork")
@@ -56,16 +57,19 @@ class Day:
     def say(self, text: str) -> None:
         report.progress(f"{HOSTS[self.name]}: {text}")
 
-    def prepare(self, population: Population) -> None:
+    def log_in(self, population: Population) -> None:
         options, nodes = self.options, NODES[self.name]
         visits = population.visits(round(options.rate * (options.lead_in + options.seconds + options.cold)), nodes)
-        self.visits = iter(visits)
+        self.visits, self.previous = iter(visits), previous_visits(visits, nodes)
         self.say("every user logs in")
         # In the steady state a user has been at every node. Only the node of the measured visit makes a difference.
         self.clients.fill_mailboxes({user: user % nodes for user in population.users}
                                     | {visit.user: visit.node for visit in visits if visit.kind != INBOUND})
+
+    def rehearse(self) -> None:
         self.say("the previous visits")
-        self.clients.rehearse(previous_visits(visits, nodes))
+        self.clients.rehearse(self.previous)
+        self.last_visit = time.monotonic()
         self.clients.wait_for_relays()
         self.clients.delivered.clear()
         self.clients.submitted.clear()
@@ -74,13 +78,12 @@ class Day:
     def rest(self) -> None:
         self.say(f"no clients for {self.options.rest:g} s; {self.clients.repeats} had to be repeated so far")
         meter, seconds = self.host.meter, min(IDLE_SAMPLE_SECONDS, self.options.rest)
-        meter.pin(day_hosts.SERVER_CORE)
         time.sleep(self.options.rest - seconds)
+        meter.pin(day_hosts.SERVER_CORE)
         cpu, wake_ups = meter.cpu_seconds(), meter.wake_ups()
         time.sleep(seconds)
         self.idle = {IDLE_CPU: 1000 * (meter.cpu_seconds() - cpu) / seconds,
                      WAKE_UPS: (meter.wake_ups() - wake_ups).total() / seconds}
-        meter.pin(CLIENT_CORE)  # until its turn
 
     def play(self, phase: str, seconds: float) -> Figures:
         self.say(phase)
@@ -113,20 +116,20 @@ class Day:
         return figures
 
     def measure(self) -> None:
-        Meter([os.getpid()]).pin(CLIENT_CORE)
-        self.host.meter.pin(day_hosts.SERVER_CORE)
+        rest = time.monotonic() - self.last_visit
         self.play("the lead-in", self.options.lead_in)
-        warm = self.play("the measurement", self.options.seconds)
-        self.figures = {row: value for row, value in warm.items() if row[1] == CPU[1]}
+        self.warm = self.play("the measurement", self.options.seconds) | {("Rest before the measurement", "s"): rest}
+        self.figures = {row: value for row, value in self.warm.items() if row[1] == CPU[1]}
+
+    def measure_cold(self) -> None:
         if self.host.nodes and self.options.cold:
             for node in self.host.nodes:
                 node.stop()
                 node.start()
             self.figures[COLD_CPU] = self.play("after a restart", self.options.cold)[CPU]
-        self.figures |= {MEMORY: max(self.memory)} | self.idle | warm
-        self.host.meter.pin(CLIENT_CORE)
 
     def verify(self) -> None:
+        self.figures |= {MEMORY: max(self.memory)} | self.idle | self.warm | {REPEATED: self.clients.repeats}
         self.figures["Messages acknowledged", "count"] = len(self.clients.delivered) + len(self.clients.submitted)
         self.figures[WRONG], self.figures[FAILED] = self.clients.wrong_messages(), len(self.clients.failures)
         for failure in self.clients.failures[:5]:
@@ -136,7 +139,7 @@ class Day:
 def play_days(names: list[str], outside: Outside, population: Population,
               options: argparse.Namespace) -> dict[str, Figures]:
     """Gives each host a process, so that they can rest at the same time."""
-    turn, together, results = FORK.Lock(), FORK.Barrier(len(names)), FORK.SimpleQueue()
+    together, results = FORK.Barrier(len(names)), FORK.SimpleQueue()
 
     def play_day(name: str) -> None:
         setup = (day_hosts.peer(outside, population) if name == "peer"
@@ -145,11 +148,16 @@ def play_days(names: list[str], outside: Outside, population: Population,
             with outside.network(), setup as host:
                 day = Day(name, host, outside, options)
                 host.meter.pin(day_hosts.SERVER_CORE, CLIENT_CORE)
-                day.prepare(population)
-                day.rest()
-                with turn:
-                    day.measure()
-                together.wait()
+                day.log_in(population)
+                for step in (day.rehearse, day.rest):
+                    together.wait()
+                    step()
+                Meter([os.getpid()]).pin(CLIENT_CORE)
+                for step, turn in itertools.product((day.measure, day.measure_cold), reversed(names)):
+                    host.meter.pin(day_hosts.SERVER_CORE if turn == name else CLIENT_CORE)
+                    if turn == name:
+                        step()
+                    together.wait()
                 host.meter.pin(day_hosts.SERVER_CORE, CLIENT_CORE)
                 day.verify()
                 results.put((name, day.figures))
@@ -212,9 +220,8 @@ def main() -> int:
         hosts = play_days([name for name in HOSTS if name in (options.only or HOSTS)], outside, population, options)
     judge(hosts, result)
     return result.finish(
-        table(hosts), f"{options.users:,} users in {len(population.domains)} tenants, after {options.rest:g} s without "
-        f"clients. {options.rate:g} clients per second for {options.seconds:g} s, and for {options.cold:g} s after "
-        "the restart.")
+        table(hosts), f"{options.users:,} users in {len(population.domains)} tenants. {options.rate:g} clients per "
+        f"second for {options.seconds:g} s, and for {options.cold:g} s after the restart.")
 
 
 if __name__ == "__main__":

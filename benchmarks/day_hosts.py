@@ -2,6 +2,7 @@
 import contextlib
 import dataclasses
 import os
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -33,6 +34,9 @@ class Host:
 def mailcluster(outside: Outside, population: Population, program: str, nodes: int) -> Iterator[Host]:
     """Runs the configuration that "init" writes. More than one node share a PostgreSQL server."""
     with contextlib.ExitStack() as stack:
+        # Two hosts that mapped the same files would each be charged for only a part of them.
+        copy = Path(stack.enter_context(tempfile.TemporaryDirectory()), "program")
+        program = str(shutil.copytree(Path(program).parent, copy) / Path(program).name)
         settings = {"Outbound__Port": str(REMOTE_PORT), "Outbound__AllowedNetworks__0": f"{REMOTE_NETWORK}.0/24"}
         database = stack.enter_context(postgres()) if nodes > 1 else None
         started = stack.enter_context(cluster(program, settings | (database.settings() if database else {})))

@@ -25,9 +25,12 @@ from typing import Any
 
 import mailmix
 from day import CLIENT_CORE, DISTINCT_MESSAGES
-from day_clients import INBOUND, PHONE, POLL, SHARES, SUBMISSION, new_tls
+from day_clients import new_tls
 from day_hosts import PIN
-from day_outside import enter_private_network, new_certificate, run, running
+from day_outside import enter_private_network
+from day_users import INBOUND, PHONE, POLL, SHARES, SUBMISSION
+from rig.nodes import new_certificate
+from rig.system import run, running
 
 tables: Any = importlib.import_module("tables")
 
