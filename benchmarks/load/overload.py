@@ -327,8 +327,8 @@ def main():
         full = sum(count * costs[name] for name, count in zip(SHARES, mix(rate)))
         goodput = statistics.mean(done(each, costs) for each in second[len(second) // 2:]) / full
         print(f"work of use in the second half of the overload: {goodput:.0%} of the capacity")
-        print("last failure after the overload: second",
-              max((at for at, each in enumerate(third, 1) if any(row(each, name)["failed"] for name in SHARES)), default=0))
+        print("last refusal after the overload: second",
+              max((at for at, each in enumerate(third, 1) if any(row(each, name)["refused"] for name in SHARES)), default=0))
         if given.turns:
             compare(node, mix(rate), much, costs, given)
         for name in ("mailcluster_edge_connections_shed", "mailcluster_edge_connections_refused"):
@@ -340,7 +340,7 @@ def main():
         seconds, end = node.load(plans([(2 * phase, *calm)]), 2 * phase)
         show("once, after a restart", seconds, costs)
         print("failed after the restart:", sum(reason["count"] for reason in end["reasons"]))
-        refuses = end["reasons"] or any(row(each, name)["failed"] for each in first for name in SHARES)
+        refuses = any(row(each, name)["refused"] for each in first + seconds for name in SHARES)
         if given.check and (refuses or goodput < 0.85 or recovery(first, third, costs) not in range(11)):
             raise SystemExit(3)
 

@@ -354,9 +354,12 @@ internal static class Composition
         TimeSpan? lease = options.Store.Kind == StoreKind.Sqlite ? null : options.Cluster.LeaseDuration;
         services.AddSingleton(provider => new ResourceWatch(
             options.BackPressure,
-            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), () => ProcessHeaps.ReleaseNearLimit(lease),
+            DiskReadings(disk, provider.GetRequiredService<IMailStore>()), ProcessHeaps.Release,
             "/", provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
-            provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>()));
+            provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>())
+        {
+            ReleaseWhileShort = () => ProcessHeaps.ReleaseNearLimit(lease),
+        });
         services.AddSingleton(options.BackPressure).AddSingleton<OverloadGate>().AddSingleton<ConnectionAdmission>();
         services.AddSingleton<NodeStatus>().AddSingleton<IdleClock>().AddSingleton<QuietCollection>()
             .AddSingleton<EdgeMetrics>();

@@ -45,7 +45,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     {
         _thresholds = new(options.MinFreeDisk, options.MaxProcessMemory);
         _disk = disk;
-        _release = release;
+        _release = ReleaseWhileShort = release;
         _memory = new(() => new MemoryFiles(root), LazyThreadSafetyMode.PublicationOnly);
         _log = log;
         Observe(meters.Create("MailCluster"));
@@ -54,6 +54,9 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
             Timeout.InfiniteTimeSpan);
         Look();
     }
+
+    /// <summary>Releases memory while mail is deferred for lack of it, which justifies a longer pause.</summary>
+    public Action ReleaseWhileShort { get; init; }
 
     /// <summary>The result of the last check. Reading it does no I/O.</summary>
     public bool IsShort => _why is not null;
@@ -69,7 +72,8 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
         _pace = _pace.AfterReading();
         if (_pace.IsDue && _thresholds.IsProcessNearCeiling(_reading))
         {
-            _release();
+            var release = _level.IsProcessShort || _level.IsMemoryShort ? ReleaseWhileShort : _release;
+            release();
             _releases++;
             _reading = Read();
             _pace = _pace.AfterRelease(hasHelped: !_thresholds.IsProcessNearCeiling(_reading));

@@ -18,6 +18,7 @@ internal sealed class SessionBalance
     private const int RoundPercent = 5;
     private const int RoundMax = 200;
     private const int RoundsPerTrial = 6;
+    private const int NodesMax = 1024;
 
     /// <summary>With round robin, the emptier nodes gain at least half as many sessions as one node closes.</summary>
     private const int GainPercentMin = 25;
@@ -25,6 +26,7 @@ internal sealed class SessionBalance
     private static readonly TimeSpan BackoffMin = TimeSpan.FromHours(1);
     private static readonly TimeSpan BackoffMax = TimeSpan.FromDays(1);
 
+    /// <summary>The nodes seen so far, so that one that misses an answer does not count as new.</summary>
     private HashSet<string> _nodes = [];
 
     /// <summary>The sessions of the nodes that were below the mean when the trial began.</summary>
@@ -47,12 +49,8 @@ internal sealed class SessionBalance
     {
         if (!_nodes.IsSupersetOf(others.Keys))
         {
-            (Backoff, _resumeAt) = (TimeSpan.Zero, TimeSpan.Zero);
-        }
-
-        if (!_nodes.SetEquals(others.Keys))
-        {
-            (_nodes, _rounds) = ([.. others.Keys], 0);
+            (Backoff, _resumeAt, _rounds) = (TimeSpan.Zero, TimeSpan.Zero, 0);
+            _nodes = _nodes.Count < NodesMax ? [.. _nodes, .. others.Keys] : [.. others.Keys];
         }
 
         var mean = (own + others.Values.Sum()) / (others.Count + 1);
@@ -82,7 +80,8 @@ internal sealed class SessionBalance
     /// <returns>True if the trial helped.</returns>
     private bool EndTrial(IReadOnlyDictionary<string, int> others, TimeSpan now)
     {
-        var hasHelped = _emptier.Sum(node => others[node.Key] - node.Value) >= _dismissed * GainPercentMin / 100;
+        var gain = _emptier.Sum(node => others.GetValueOrDefault(node.Key, node.Value) - node.Value);
+        var hasHelped = gain >= _dismissed * GainPercentMin / 100;
         Backoff = hasHelped ? TimeSpan.Zero
             : TimeSpan.FromTicks(Math.Clamp(2 * Backoff.Ticks, BackoffMin.Ticks, BackoffMax.Ticks));
         (_rounds, _resumeAt) = (0, now + Backoff);

@@ -38,6 +38,7 @@ internal sealed class ConnectionQueue<T>(long patience)
     private int _growth;
     private int _growingPeriods;
     private bool _wasFull;
+    private bool _isShrinking;
 
     public int Count => _waiting.Count;
 
@@ -61,7 +62,8 @@ internal sealed class ConnectionQueue<T>(long patience)
     }
 
     /// <summary>Removes the oldest connection if it has to be rejected.</summary>
-    public bool TryReject(long now, [MaybeNullWhen(false)] out T connection)
+    /// <param name="lengthMax">Lower than usual if other listeners need the room.</param>
+    public bool TryReject(long now, [MaybeNullWhen(false)] out T connection, int lengthMax = LengthMax)
     {
         if (now >= _periodEnd)
         {
@@ -70,9 +72,10 @@ internal sealed class ConnectionQueue<T>(long patience)
 
         if (Age(now) > (IsOverloaded(now) ? Math.Min(patience, OverloadedWaitMax) : BurstFactor * patience))
         {
-            _overloadedUntil = now + Period;
+            // A burst that is being cleared loses only the connections that have reached the limit.
+            _overloadedUntil = IsOverloaded(now) || !_isShrinking ? now + Period : 0;
         }
-        else if (Count > LengthMax)
+        else if (Count > lengthMax)
         {
             _wasFull = true;
         }
@@ -94,6 +97,6 @@ internal sealed class ConnectionQueue<T>(long patience)
             _overloadedUntil = now + Period;
         }
 
-        (_periodEnd, _growth, _wasFull) = (now + Period, 0, false);
+        (_periodEnd, _isShrinking, _growth, _wasFull) = (now + Period, _growth < 0, 0, false);
     }
 }

@@ -63,6 +63,14 @@ public sealed class ConnectionQueueTests
         Assert.Equal(10_000, Play(30, 0, 500).Served);
     }
 
+    [Fact]
+    public void A_burst_that_takes_too_long_does_not_cost_later_clients_their_place()
+    {
+        Play(1, 5500, 100);
+
+        Assert.InRange(Play(100, 40, 100).Rejected, 200, 600);
+    }
+
     private static long DefaultPatience()
     {
         var file = Path.GetTempFileName();

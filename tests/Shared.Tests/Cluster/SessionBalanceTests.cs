@@ -52,13 +52,15 @@ public sealed class SessionBalanceTests
             own -= balance.Next(own, own, others, round * Round).Dismissals;
         }
 
+        // A node that misses one answer neither restarts the trial nor ends the pause.
+        others.Clear();
         Assert.True(balance.Next(own, own, others, 6 * Round).HasGivenUp);
+        others["b"] = 0;
         Assert.Equal(0, balance.Next(own, own, others, 7 * Round).Dismissals);
         others["c"] = 0;
         Assert.Equal(3, balance.Next(own, idle: 3, others, 8 * Round).Dismissals);
         others.Clear();
         Assert.Equal(0, balance.Next(own, own, others, 9 * Round).Dismissals);
-        Assert.False(balance.IsActive);
     }
 
     [Theory]

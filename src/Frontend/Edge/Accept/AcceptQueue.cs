@@ -15,6 +15,9 @@ internal sealed class AcceptQueue(long patience, EdgeMetrics metrics)
     /// </summary>
     private const int GatewayShare = 4;
 
+    /// <summary>All listeners together use at most a quarter of the usual limit of 65,536 open files.</summary>
+    private const int CountMax = 16_384;
+
     /// <summary>The listener that was served last is at the end.</summary>
     private readonly List<ListenerQueue> _queues = [];
     private uint _turns;
@@ -57,9 +60,11 @@ internal sealed class AcceptQueue(long patience, EdgeMetrics metrics)
     /// <summary>Dequeues a connection that has to be rejected, or returns null.</summary>
     public Waiting? TakeRejected(long now)
     {
+        var lengthMax = Count > CountMax
+            ? _queues.Max(static queue => queue.Clients.Count) - 1 : ConnectionQueue<Socket>.LengthMax;
         foreach (var (listener, clients) in _queues)
         {
-            if (clients.TryReject(now, out var client))
+            if (clients.TryReject(now, out var client, lengthMax))
             {
                 return Removed(listener, client);
             }
