@@ -21,6 +21,9 @@ internal sealed class ClusterPace(NodeLinks links, TimeProvider time) : UntypedA
         Context.System.EventStream.Subscribe(Self, typeof(ClusterTable));
         Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         _cluster.Subscribe(Self, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+
+        // No table arrives while this node lacks the database or its lease.
+        Context.SetReceiveTimeout(ClusterStability.Interval * 3);
     }
 
     protected override void PostStop() => _throttle.IsOn = false;

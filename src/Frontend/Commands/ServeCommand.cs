@@ -129,7 +129,7 @@ internal static class ServeCommand
             {
                 await using var health = new StartupHealth(options, TimeProvider.System);
                 node = await Composition.OpenAsync(
-                    options, Console.OpenStandardOutput(), TimeProvider.System, joining => member = joining);
+                    options, Console.OpenStandardOutput(), new AlignedClock(), joining => member = joining);
                 await PrepareAndStartAsync(node, health, terminal, request, loaded, cancellationToken);
                 isStarted = true;
                 return node;

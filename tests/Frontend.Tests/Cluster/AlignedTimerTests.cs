@@ -1,4 +1,5 @@
 using MailCluster.Actors.Runtime;
+using MailCluster.Frontend.Commands;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;
@@ -12,4 +13,16 @@ public sealed class AlignedTimerTests
     [InlineData(1095, 100, 105)]
     public void The_next_run_is_at_a_multiple_of_the_interval(long now, int interval, int expected) => Assert.Equal(
         TimeSpan.FromMilliseconds(expected), AlignedTimer.UntilNext(now, TimeSpan.FromMilliseconds(interval)));
+
+    [Theory]
+    [InlineData(1000, 1000, 1240)]
+    [InlineData(240, 250, 240)]
+    [InlineData(1000, 100, 1000)]
+    [InlineData(1000, -1, 1000)]
+    [InlineData(0, 1000, 0)]
+    [InlineData(-1, 1000, -1)]
+    public void Only_a_timer_whose_period_fits_the_grid_is_delayed_to_it(int due, int period, int expected) =>
+        Assert.Equal(
+            TimeSpan.FromMilliseconds(expected),
+            AlignedClock.FirstDelay(5010, TimeSpan.FromMilliseconds(due), TimeSpan.FromMilliseconds(period)));
 }
