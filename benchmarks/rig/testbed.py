@@ -65,7 +65,7 @@ def lost_leases(nodes: Sequence[Node]) -> int:
     """Counts the nodes that have exited, have lost their lease or shards, or have renewed their lease too late."""
     signs = (("lease_renewals_total", '"lost"'), ("shards_moves_total", '"lost"'),
              ("lease_left_seconds_bucket", 'le="0"'))
-    return sum(node.process.poll() is not None
+    return sum(node.process.poll() is not None or not node.metric("mailcluster_cluster_lease_renewals_total")
                or any(node.metric(f"mailcluster_cluster_{name}", label) for name, label in signs) for node in nodes)
 
 
