@@ -173,7 +173,8 @@ internal sealed class SpoolActor : UntypedActor, IWithTimers
     private async Task<SpoolProtocol.Swept> SweepAsync(MailboxId? from, DateTimeOffset now)
     {
         var oldest = await _store.FindOldestAsync(CancellationToken.None);
-        return new(await _store.ListMailboxesAsync(from, now, _options.SweepPage, CancellationToken.None), oldest);
+        return oldest is null ? new(new SpoolMailboxes([], null), null)
+            : new(await _store.ListMailboxesAsync(from, now, _options.SweepPage, CancellationToken.None), oldest);
     }
 
     private void Enqueue(MailboxId mailbox, bool works)

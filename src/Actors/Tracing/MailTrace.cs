@@ -69,7 +69,7 @@ public sealed class MailTrace : IAsyncDisposable
 
     internal Job[] CreateJobs() =>
     [
-        new("trace-write", JobScope.Node, Tick, WriteIfDueAsync) { FirstDelay = Tick },
+        new("trace-write", JobScope.Node, Tick + _options.WriteInterval, WriteIfDueAsync) { FirstDelay = Tick },
         new("trace-retention", JobScope.Cluster, TrimInterval, TrimAsync) { FirstDelay = Tick },
     ];
 
@@ -288,7 +288,10 @@ public sealed class MailTrace : IAsyncDisposable
             await FlushAsync(withTraffic, cancellationToken);
         }
 
-        return _isFailing ? throw new StoreUnavailableException("The last write of the trace failed.") : JobStep.Done;
+        // Without recent events, no block is about to fill up.
+        var untilDue = _options.WriteInterval - _time.GetElapsedTime(_written);
+        return _isFailing ? throw new StoreUnavailableException("The last write of the trace failed.")
+            : JobStep.DoneFor(_open is null && untilDue > Tick ? untilDue : Tick);
     }
 
     private async Task<JobStep> TrimAsync(string position, CancellationToken cancellationToken) => JobStep.MoreIf(

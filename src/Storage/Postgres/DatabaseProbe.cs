@@ -10,10 +10,12 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
 {
     private const int RoundTrips = 3;
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_measureInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_loginInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>When each open transaction was first seen, which replaces an age that is hidden.</summary>
     private Dictionary<string, long> _seen = [];
+    private long _measured = time.GetTimestamp();
     private long _renewed = time.GetTimestamp();
 
     public DatabaseLogin Login => database.Login;
@@ -53,7 +55,12 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
             await RenewAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        await MeasureAsync(cancellationToken).ConfigureAwait(false);
+        if (time.GetElapsedTime(_measured) >= s_measureInterval)
+        {
+            await MeasureAsync(cancellationToken).ConfigureAwait(false);
+            _measured = time.GetTimestamp();
+        }
+
         return JobStep.Done;
     }
 
