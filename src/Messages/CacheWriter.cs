@@ -15,6 +15,9 @@ internal sealed class CacheWriter : IAsyncDisposable
     /// <summary>The delay after a failed write, to keep load off a struggling store.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
+    /// <summary>Entries wait this long for others to share their commit. Meanwhile they are in memory.</summary>
+    private static readonly TimeSpan GatherFor = TimeSpan.FromSeconds(30);
+
     private readonly IMessageCache _store;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stop = new();
@@ -42,17 +45,30 @@ internal sealed class CacheWriter : IAsyncDisposable
         }
     }
 
+    private async Task GatherAsync(List<CachedOctets> some)
+    {
+        using var deadline = new CancellationTokenSource(GatherFor, _time);
+        try
+        {
+            while (some.Count < PerWrite && await _waiting.Reader.WaitToReadAsync(deadline.Token).ConfigureAwait(false)
+                && _waiting.Reader.TryRead(out var text))
+            {
+                some.Add(text);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The time is over.
+        }
+    }
+
     private async Task RunAsync()
     {
         var some = new List<CachedOctets>(PerWrite);
         while (await _waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
             some.Clear();
-            while (some.Count < PerWrite && _waiting.Reader.TryRead(out var text))
-            {
-                some.Add(text);
-            }
-
+            await GatherAsync(some).ConfigureAwait(false);
             try
             {
                 await _store.WriteAsync(some, CancellationToken.None).ConfigureAwait(false);

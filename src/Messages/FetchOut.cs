@@ -239,7 +239,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
     private async ValueTask LookUpAsync()
     {
-        var (heads, structures) = (new List<BodyId>(), new List<BodyId>());
+        var (heads, structures) = (new List<BodyId>(), new List<FolderMessage>());
         for (_lookedUp = _next;
             _lookedUp < fetch.Places.Length && Math.Max(heads.Count, structures.Count) < IMessageCache.ReadMost;
             _lookedUp++)
@@ -253,12 +253,17 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
             if (NeedsStructureOf(message) && cache.FindStructure(body) is null)
             {
-                structures.Add(body);
+                structures.Add(message);
             }
         }
 
         await cache.LookUpAsync(CachedText.Envelope, heads).ConfigureAwait(false);
-        await cache.LookUpAsync(CachedText.BodyStructure, structures).ConfigureAwait(false);
+
+        // A message without a cached envelope is probably new. It must be read anyway, and a small one is read whole.
+        structures.RemoveAll(message =>
+            _needsHead && message.Octets <= BodyLayout.HeadOctetsMax && cache.FindHead(message.Body) is null);
+        await cache.LookUpAsync(CachedText.BodyStructure, structures.ConvertAll(static message => message.Body))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Lists the messages to read ahead from this index on, and how much of each is needed.</summary>

@@ -12,7 +12,7 @@ internal readonly record struct BodyHash(byte[] Hash, long Octets);
 /// <summary>Computes all body hashes that a message's signatures need, in one pass with a 64 KiB buffer.</summary>
 internal static class BodyHashes
 {
-    private const int PieceOctets = 64 * 1024;
+    private const int PieceOctets = 128 * 1024;
 
     public static async ValueTask<Dictionary<BodyScope, BodyHash>> ComputeAsync(
         IOctets message, long bodyAt, IEnumerable<BodyScope> scopes, CancellationToken cancellationToken)

@@ -6,7 +6,7 @@ namespace MailCluster.Remote.Signing;
 /// <summary>Reads a stored message for one delivery. A small message is cached after the first full read.</summary>
 internal sealed class StoredOctets(IBodyStore bodies, BodyId body, long octets) : IOctets
 {
-    private const int HeldOctetsMax = 16 * 1024;
+    private const int HeldOctetsMax = 64 * 1024;
 
     private HeldOctets? _held;
 

@@ -27,8 +27,11 @@ internal static class ClusterChanges
     /// <summary>How often the parts are sent if the mailbox moves in between.</summary>
     public const int TransfersMax = 3;
 
+    /// <remarks>The mark of \Recent only rises and has no result, so it needs no receipt.</remarks>
     public static ValueTask<MailboxProtocol.Changed> SendAsync(
-        MailboxWrites writes, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline) => writes.RunAsync(
+        MailboxWrites writes, MailboxId mailbox, MailboxProtocol.Change change, TimeSpan deadline) =>
+        change.Value is MailboxChange.SeeRecent ? SendAsync(writes.Relay, mailbox, change, deadline, null)
+        : writes.RunAsync(
             write => SendAsync(writes.Relay, mailbox, change, deadline, write), IsAccepted,
             static receipt => new(ChangeWire.Read(MailboxChangeEnded.Parser.ParseFrom(receipt))));
 

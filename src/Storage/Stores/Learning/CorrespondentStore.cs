@@ -16,9 +16,8 @@ internal sealed class CorrespondentStore(ISqlEngine engine)
     /// <summary>Contacts beyond this number are not read.</summary>
     public const int CardsMax = 5000;
 
-    private const string Add =
-        "INSERT INTO correspondent (mailbox, hash, used) SELECT id, $2, $3 FROM account WHERE id = $1 "
-        + "ON CONFLICT (mailbox, hash) DO UPDATE SET used = excluded.used";
+    private const string Count =
+        "SELECT id, (SELECT count(*) FROM correspondent c WHERE c.mailbox = a.id) FROM account a WHERE id = ANY ($1)";
 
     private const string Trim =
         "DELETE FROM correspondent WHERE mailbox = $1 AND hash IN "
@@ -41,16 +40,25 @@ internal sealed class CorrespondentStore(ISqlEngine engine)
         engine.WriteAsync(
             async session =>
             {
-                // All nodes write in the same order, so that their transactions cannot deadlock.
-                foreach (var user in entries.OrderBy(static one => (one.User.Value, one.Hash))
-                    .GroupBy(static one => one.User.Value, static one => one.Hash))
-                {
-                    foreach (var hash in user)
-                    {
-                        await session.RunAsync(Add, user.Key, hash, now.ToUnixTimeMilliseconds()).ConfigureAwait(false);
-                    }
+                var added = entries.Distinct().ToLookup(static one => one.User.Value, static one => one.Hash);
+                var users = await session.ListAsync(
+                    Count, static row => (Id: row.Number(0), Stored: row.Number(1)),
+                    added.Select(static user => user.Key).ToArray()).ConfigureAwait(false);
 
-                    await session.RunAsync(Trim, user.Key, (long)PerUserMax).ConfigureAwait(false);
+                // All nodes write in the same order, so that their transactions cannot deadlock.
+                var rows = users.SelectMany(user => added[user.Id], static (user, hash) => (user.Id, Hash: hash))
+                    .Order().ToArray();
+                await session.InsertAsync(
+                    "correspondent",
+                    [
+                        new("mailbox", Array.ConvertAll(rows, static row => row.Id)),
+                        new("hash", Array.ConvertAll(rows, static row => row.Hash)),
+                        new("used", Array.ConvertAll(rows, _ => now.ToUnixTimeMilliseconds())),
+                    ],
+                    "ON CONFLICT (mailbox, hash) DO UPDATE SET used = excluded.used").ConfigureAwait(false);
+                foreach (var (id, _) in users.Where(user => user.Stored + added[user.Id].Count() > PerUserMax).Order())
+                {
+                    await session.RunAsync(Trim, id, (long)PerUserMax).ConfigureAwait(false);
                 }
 
                 return true;
