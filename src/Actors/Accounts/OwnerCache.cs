@@ -75,6 +75,8 @@ internal sealed class OwnerCache(
     /// <summary>Whether anybody uses the feature, or null if that is not cached.</summary>
     public bool? CachedIsUsed => _known.TryGet(Anybody, out var any) ? any : null;
 
+    public bool Knows(long owner) => _known.TryGet(owner, out _);
+
     public void Fill(long owner, bool uses, long version) => _known.Set(owner, uses, version);
 
     public void FillIsUsed(bool any, long version) => _known.Set(Anybody, any, version);

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace MailCluster.Storage.Lookups;
 
-/// <summary>The statements of one round trip to PostgreSQL about a set of accounts, given by name or by id.</summary>
+/// <summary>The queries of one round trip to PostgreSQL about a set of accounts, given by name or by id.</summary>
 internal sealed class AccountBatch
 {
     // OFFSET 0 keeps the planner from reordering the joins, so that each name costs a few index seeks.
@@ -28,24 +28,30 @@ internal sealed class AccountBatch
 
     public AccountBatch(long[] ids) => (_accounts, _keys) = (ById, [ids, ids]);
 
-    public SqlLookup[] Lookups => [.. _lookups];
+    /// <summary>The queries with column types form one statement. The others are not needed every time.</summary>
+    public SqlLookup[] Lookups =>
+    [
+        new CombinedLookup([.. _lookups.Where(static lookup => lookup.Columns.Length > 0)]),
+        .. _lookups.Where(static lookup => lookup.Columns.Length == 0),
+    ];
 
     /// <summary>Replaces the parameters $1, $2 and so on with expressions.</summary>
     public static string Bind(string sql, params string[] expressions) => expressions.Index().Aggregate(
         sql, static (text, each) => text.Replace($"${each.Index + 1}", each.Item, StringComparison.Ordinal));
 
-    public SqlLookup<T> Add<T>(string sql, Func<ISqlRow, T> read, params object?[] values)
+    /// <param name="columns">As in <see cref="SqlLookup.Columns"/>, or empty for a statement of its own.</param>
+    public SqlLookup<T> Add<T>(string sql, string columns, Func<ISqlRow, T> read, params object?[] values)
     {
-        var lookup = new SqlLookup<T>(sql, read, values);
+        var lookup = new SqlLookup<T>(sql, read, values) { Columns = columns };
         _lookups.Add(lookup);
         return lookup;
     }
 
     /// <summary>Runs a query for each name. $1 is the folded domain, and $2 the folded local part.</summary>
-    public SqlLookup<T> ForEachName<T>(string sql, Func<ISqlRow, T> read) => Add(
+    public SqlLookup<T> ForEachName<T>(string sql, string columns, Func<ISqlRow, T> read) => Add(
         s_statements.GetOrAdd((Names, sql), static key =>
             $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(key.Sql, "named.domain", "named.local_part")} OFFSET 0) q"),
-        read, _keys);
+        columns, read, _keys);
 
     /// <summary>Runs a query for each account. $1 is its id, $2 its tenant, and further values begin at $3.</summary>
     /// <returns>
@@ -53,12 +59,13 @@ internal sealed class AccountBatch
     /// being renamed may be missing from some results, which then say nothing about it.
     /// </returns>
     public Func<Dictionary<(long Id, long Tenant), T[]>> ForEachAccount<T>(
-        string sql, Func<ISqlRow, T> read, params object[] more)
+        string sql, string columns, Func<ISqlRow, T> read, params object[] more)
     {
         var lookup = Add(
             s_statements.GetOrAdd((_accounts, sql), static key =>
                 $"SELECT wanted.id, wanted.tenant, q.* {key.From}LEFT JOIN LATERAL "
                 + $"(SELECT 1, one.* FROM ({Bind(key.Sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true"),
+            columns.Length == 0 ? "" : "nnn" + columns,
             row => (Key: (row.Number(0), row.Number(1)), Rows: row.IsNull(2) ? [] : new[] { read(new Rest(row)) }),
             [.. _keys, .. more]);
         return () => lookup.Rows.GroupBy(static row => row.Key).ToDictionary(

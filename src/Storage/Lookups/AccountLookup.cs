@@ -11,13 +11,18 @@ internal interface IAccountPart
 {
     /// <summary>Adds statements to the batch, and returns the action that takes their results.</summary>
     Action Join(AccountBatch batch, NameUse use);
+
+    /// <summary>Returns true if the account's entry has expired, so that its use would take a round trip.</summary>
+    bool Lacks(AccountRecord account) => false;
 }
 
 /// <summary>Reads names from PostgreSQL in one round trip, with all that their delivery or login needs.</summary>
 /// <param name="parts">They are created at the first lookup, because some of them use the directory.</param>
 internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Lazy<IAccountPart[]> parts) : INameLookup
 {
-    public bool IsCached(AccountRecord account) => quotas.Held(account.Id.Mailbox) is not null;
+    /// <remarks>A single missing part is read by its own query, which costs less than the batch.</remarks>
+    public bool IsCached(AccountRecord account) =>
+        quotas.Held(account.Id.Mailbox) is not null && parts.Value.Count(part => part.Lacks(account)) < 2;
 
     public ValueTask<NameSet> ReadAsync(IReadOnlyCollection<AddressName> names, NameUse use, CancellationToken stop)
     {
@@ -26,12 +31,14 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
             Array.ConvertAll(forms, static name => name.Domain),
             Array.ConvertAll(forms, static name => name.LocalPart));
         var domains = batch.Add(
-            DirectoryReads.FindDomains, DirectoryReads.Domain,
+            DirectoryReads.FindDomains, DirectoryReads.DomainTypes, DirectoryReads.Domain,
             (object)forms.Select(static name => name.Domain).Distinct().ToArray());
-        var targets = batch.ForEachName(DirectoryReads.FindAlias, DirectoryReads.AliasTarget);
-        var accounts = batch.ForEachName(DirectoryReads.FindAccount, DirectoryReads.Account);
+        var targets = batch.ForEachName(
+            DirectoryReads.FindAlias, DirectoryReads.AliasTypes, DirectoryReads.AliasTarget);
+        var accounts = batch.ForEachName(
+            DirectoryReads.FindAccount, DirectoryReads.AccountTypes, DirectoryReads.Account);
         var fills = use == NameUse.Directory ? [] : Array.ConvertAll(parts.Value, part => part.Join(batch, use));
-        return engine.ReadAsync(
+        return engine.ReadByIndexAsync(
             async session =>
             {
                 await session.LookUpAsync(batch.Lookups).ConfigureAwait(false);

@@ -24,10 +24,11 @@ internal sealed class MailboxPart(PreloadedMailboxes preloaded) : IAccountPart
     public Action Join(AccountBatch batch, NameUse use)
     {
         var keep = preloaded.BeginRead();
-        var counters = batch.ForEachAccount(Counters, Read);
+        var counters = batch.ForEachAccount(Counters, "nnnnnnnnn", Read);
         var folderRows = batch.ForEachAccount(
-            s_folders, static row => (Image: MailboxSql.ReadFolder(row), LastNumber: row.Number(5)));
-        var keywordRows = batch.ForEachAccount(s_keywords, static row => row.Text(0));
+            s_folders, MailboxSql.FolderTypes,
+            static row => (Image: MailboxSql.ReadFolder(row), LastNumber: row.Number(5)));
+        var keywordRows = batch.ForEachAccount(s_keywords, "t", static row => row.Text(0));
         return () =>
         {
             var (foldersOf, keywordsOf) = (folderRows(), keywordRows());

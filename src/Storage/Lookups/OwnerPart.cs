@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Lookups;
 
@@ -31,11 +32,15 @@ internal sealed class OwnerPart(OwnerCache cache, string any, string filter, Fun
         Values = () => [time.GetUtcNow().ToUnixTimeMilliseconds()],
     };
 
+    public bool Lacks(AccountRecord account) =>
+        cache.MayBeUsed && !Array.TrueForAll(ownersOf(account.Id.Value, account.Tenant.Value), cache.Knows);
+
     public Action Join(AccountBatch batch, NameUse use)
     {
         var (version, known) = (cache.Version, cache.CachedIsUsed);
-        var first = known is null ? batch.Add(any, static row => !row.IsNull(0)) : null;
-        var users = known == false ? null : batch.ForEachAccount(filter, static row => row.Number(0), Values());
+        var first = known is null ? batch.Add(any, "", static row => !row.IsNull(0)) : null;
+        var users = known == false ? null
+            : batch.ForEachAccount(filter, known is null ? "" : "n", static row => row.Number(0), Values());
         return () =>
         {
             if (first is not null)

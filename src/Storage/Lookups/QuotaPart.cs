@@ -9,9 +9,9 @@ internal sealed class QuotaPart(MailboxQuotas quotas) : IAccountPart
     public Action Join(AccountBatch batch, NameUse use)
     {
         var version = quotas.Version;
-        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, QuotaStore.AccountLevels);
+        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnn", QuotaStore.AccountLevels);
         var usage = use != NameUse.Delivery ? null
-            : batch.ForEachAccount(QuotaStore.UsedOctets, static row => row.NumberOrNull(0));
+            : batch.ForEachAccount(QuotaStore.UsedOctets, "n", static row => row.NumberOrNull(0));
         return () =>
         {
             var all = limits();

@@ -42,7 +42,7 @@ internal static class BodyRanges
     /// <summary>Returns the number of bytes read for each range, or null if its body does not exist.</summary>
     /// <exception cref="SealedRowException">One of the bodies is sealed.</exception>
     public static async ValueTask<int?[]> ReadAsync(
-        NpgsqlConnection connection, BodyRange[] ranges, CancellationToken cancellationToken)
+        LookupConnection connection, BodyRange[] ranges, CancellationToken cancellationToken)
     {
         await using var batch = LookupBatch.Create(connection).With(
             s_pieces, Array.ConvertAll(ranges, static range => range.Body),

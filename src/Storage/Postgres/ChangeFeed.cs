@@ -27,6 +27,10 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private Task _loop = Task.CompletedTask;
     private bool _hasListened;
 
+    /// <summary>The sender in this node's notices. The node has raised those with this name itself.</summary>
+    private volatile string _sender;
+    private int _unknownOutcomes;
+
     /// <param name="self">Identifies this run of this node, so that its own notifications can be ignored.</param>
     /// <param name="beat">A periodic check that runs about once a second on this connection.</param>
     public ChangeFeed(
@@ -34,7 +38,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         Func<NpgsqlConnection, CancellationToken, Task> beat, ILogger log)
     {
         _source = source;
-        _self = self;
+        _sender = _self = self;
         _availability = availability;
         _options = options;
         _beat = beat;
@@ -62,8 +66,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
     /// <remarks>A topic is sent as part of the sender, with no domain. Nodes of 0.7 read that as everything.</remarks>
     public ValueTask<int> NotifyAsync(ISqlSession session, string[] names, bool limits) => session.RunAsync(
         $"SELECT pg_notify('{DirectoryChannel}', unnest($1)) UNION ALL SELECT pg_notify('{QuotaChannel}', $2) WHERE $3",
-        Array.ConvertAll(names, name => ChangeTopic.IsTopic(name) ? $"{_self}{name} " : $"{_self} {name}"),
-        _self + " ", limits);
+        Array.ConvertAll(names, name => ChangeTopic.IsTopic(name) ? $"{_sender}{name} " : $"{_sender} {name}"),
+        _sender + " ", limits);
 
     public ValueTask<int> SendQuestionAsync(
         NpgsqlConnection connection, string text, CancellationToken cancellationToken) =>
@@ -77,6 +81,16 @@ internal sealed class ChangeFeed : IAsyncDisposable
         {
             Raise(() => QuotaChanged?.Invoke());
         }
+    }
+
+    /// <summary>
+    /// Notifies this node after a change whose commit got no answer. If that commit is still to come, its notices will
+    /// look like those of another node.
+    /// </summary>
+    public void RaiseUnknown()
+    {
+        _sender = FormattableString.Invariant($"{_self}/{Interlocked.Increment(ref _unknownOutcomes)}");
+        Raise([ChangeTopic.Everything], limits: true);
     }
 
     public async ValueTask DisposeAsync()
@@ -176,7 +190,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     {
         var space = payload.IndexOf(' ', StringComparison.Ordinal);
         var sender = payload.AsSpan().IndexOfAny(' ', '#');
-        if (space < 0 || payload.AsSpan(0, sender).SequenceEqual(_self))
+        if (space < 0 || payload.AsSpan(0, sender).SequenceEqual(channel == QuestionsChannel ? _self : _sender))
         {
             return;
         }

@@ -240,4 +240,12 @@ internal static class CommitSql
     public const string OpenToken =
         "INSERT INTO commit_token (node, lane, token, looked) VALUES ($1, $2, 0, 1) "
         + "ON CONFLICT (node, lane) DO UPDATE SET looked = commit_token.looked + 1 RETURNING token, looked";
+
+    /// <summary>
+    /// Makes one statement of a query and a plain INSERT, whose parameters follow those of the query. PostgreSQL runs
+    /// an INSERT whose result nobody reads after the query.
+    /// </summary>
+    public static string Then(string query, int parameters, string insert) =>
+        $"WITH afterwards AS ({SqlParameters.Shift(insert, parameters)})"
+        + (query.StartsWith("WITH ", StringComparison.Ordinal) ? $",{query["WITH".Length..]}" : $" {query}");
 }

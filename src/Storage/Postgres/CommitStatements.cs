@@ -10,13 +10,13 @@ internal sealed class CommitStatements : IDisposable
     private readonly CommitColumns _columns;
     private readonly bool _isKept;
     private readonly NpgsqlBatchCommand _lock;
-    private readonly NpgsqlBatchCommand _check;
+    private readonly PreparedFolderWrites _folderWrites = new();
     private readonly (Func<bool> IsNeeded, NpgsqlBatchCommand Command)[] _writes;
     private readonly NpgsqlBatchCommand _trimRemoved;
     private readonly NpgsqlBatchCommand _writeToken;
     private readonly List<NpgsqlParameter<long>> _now = [];
     private readonly List<NpgsqlParameter<int>> _node = [];
-    private readonly NpgsqlParameter<long> _incarnation = new();
+    private readonly List<NpgsqlParameter<long>> _incarnation = [];
     private readonly NpgsqlParameter<long> _token = new();
     private readonly NpgsqlParameter<long> _looked = new();
 
@@ -27,23 +27,21 @@ internal sealed class CommitStatements : IDisposable
         (_columns, _isKept) = (c, isKept);
         _batch.Timeout = timeoutSeconds;
         _lock = Command(CommitSql.Lock, Node());
-        _check = Command(
-            CommitSql.Check, Node(), _incarnation, List(c.GuardCell), List(c.GuardShard), List(c.GuardEpoch));
         _writes =
         [
-            // This comes first, so that a repeated write is refused as such and not for its rows.
+            .. Checks(c),
+
+            // This comes next, so that a repeated write is refused as such and not for its rows.
             (() => c.ReceiptSlot.Count > 0, Command(
                 ReceiptSql.Record, List(c.ReceiptRequester), List(c.ReceiptSlot), List(c.ReceiptSequence),
                 List(c.ReceiptReply))),
-            (() => c.StageBody.Count > 0, Command(
-                CommitSql.Stage, List(c.StageBody), List(c.StageSequence), List(c.StageLength), Now())),
-            (() => c.StageBody.Count > 0, Command(
-                CommitSql.InsertChunks, List(c.StageBody), List(c.StageSequence), List(c.StageOctets))),
+            (() => c.StageBody.Count > 0, Then(
+                Command(CommitSql.Stage, List(c.StageBody), List(c.StageSequence), List(c.StageLength), Now()),
+                Command(CommitSql.InsertChunks, List(c.StageBody), List(c.StageSequence), List(c.StageOctets)))),
             (() => c.MadeLive.Count > 0, Command(
                 CommitSql.MakeLive, List(c.MadeLive), List(c.MadeLiveChunks), List(c.MadeLiveOctets),
                 List(c.MadeLiveHead))),
-            (() => c.BodyId.Count > 0, Command(
-                CommitSql.InsertBodies, List(c.BodyId), List(c.BodyOctets), List(c.BodyChunks), List(c.BodyHead))),
+            (() => c.BodyId.Count > 0 && !AreBodiesFirst(c), InsertBodies(c)),
             (() => c.TailBody.Count > 0, Command(
                 CommitSql.InsertTails, List(c.TailBody), List(c.TailSource), List(c.TailAdded))),
             (() => c.Unreferenced.Count > 0, Command(CommitSql.MarkUnreferenced, List(c.Unreferenced), Now())),
@@ -53,11 +51,7 @@ internal sealed class CommitStatements : IDisposable
             (() => c.ImportMailbox.Count > 0, Command(
                 CommitSql.RecordImports, List(c.ImportMailbox), List(c.ImportKey), Now(), List(c.ImportBody),
                 List(c.ImportNote))),
-            (() => c.MessageMailbox.Count > 0, InsertMessages(c)),
-            (() => c.FolderMailbox.Count > 0, Command(
-                CommitSql.WriteFolders, List(c.FolderMailbox), List(c.FolderId), List(c.FolderFirstNumber),
-                List(c.FolderFirstUid), List(c.FolderFirstModSeq), List(c.FolderNumber), List(c.FolderUid),
-                List(c.FolderModSeq), List(c.FolderOctets), List(c.FolderOldest))),
+            (() => c.MessageMailbox.Count + c.FolderMailbox.Count > 0, Then(WriteFolders(c), InsertMessages(c))),
             (() => c.SpoolId.Count > 0, InsertSpool(c)),
             (() => c.TakeId.Count > 0, Command(CommitSql.TakeSpooled, List(c.TakeId), List(c.TakeBody), Now())),
             (() => c.DeferId.Count > 0, Command(
@@ -93,8 +87,7 @@ internal sealed class CommitStatements : IDisposable
     {
         _batch.Connection = connection;
         _batch.BatchCommands.Add(_lock);
-        _batch.BatchCommands.Add(_check);
-        foreach (var (_, command) in _writes)
+        foreach (var command in _writes.Select(static write => write.Command).Concat(_folderWrites.All))
         {
             _batch.BatchCommands.Add(command);
         }
@@ -112,7 +105,7 @@ internal sealed class CommitStatements : IDisposable
             parameter.TypedValue = node.Id.Value;
         }
 
-        _incarnation.TypedValue = node.Incarnation.Value;
+        _incarnation.ForEach(parameter => parameter.TypedValue = node.Incarnation.Value);
     }
 
     /// <summary>
@@ -131,7 +124,7 @@ internal sealed class CommitStatements : IDisposable
         var commands = _batch.BatchCommands;
         commands.Clear();
         commands.Add(_lock);
-        commands.Add(_check);
+        _folderWrites.Reset();
         foreach (var (isNeeded, command) in _writes)
         {
             if (isNeeded())
@@ -144,7 +137,8 @@ internal sealed class CommitStatements : IDisposable
             .Concat(_columns.Others.SelectMany(BackoffSql.Of))
             .Concat(_columns.Others.SelectMany(PortableWrites.StatementsOf)))
         {
-            commands.Add(Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
+            commands.Add(_folderWrites.TryBind(sql, values)
+                ?? Command(sql, [.. values.Select(static value => new NpgsqlParameter { Value = value })]));
         }
 
         // Trimming runs after moved messages are deleted, so that they do not displace restorable ones.
@@ -169,6 +163,26 @@ internal sealed class CommitStatements : IDisposable
             SentSql.Count, List(c.SentAccount), List(c.SentHour), List(c.SentRecipients), List(c.SentHourMax),
             List(c.SentDayMax))),
     ];
+
+    private static bool AreBodiesFirst(CommitColumns c) => c.BodyId.Count > 0 && c.ReceiptSlot.Count == 0;
+
+    /// <inheritdoc cref="CommitSql.Then"/>
+    private static NpgsqlBatchCommand Then(NpgsqlBatchCommand query, NpgsqlBatchCommand insert)
+    {
+        query.CommandText = CommitSql.Then(query.CommandText, query.Parameters.Count, insert.CommandText);
+        var parameters = insert.Parameters.ToArray();
+        insert.Parameters.Clear();
+        query.Parameters.AddRange(parameters);
+        return query;
+    }
+
+    private static NpgsqlBatchCommand InsertBodies(CommitColumns c) =>
+        Command(CommitSql.InsertBodies, List(c.BodyId), List(c.BodyOctets), List(c.BodyChunks), List(c.BodyHead));
+
+    private static NpgsqlBatchCommand WriteFolders(CommitColumns c) => Command(
+        CommitSql.WriteFolders, List(c.FolderMailbox), List(c.FolderId), List(c.FolderFirstNumber),
+        List(c.FolderFirstUid), List(c.FolderFirstModSeq), List(c.FolderNumber), List(c.FolderUid),
+        List(c.FolderModSeq), List(c.FolderOctets), List(c.FolderOldest));
 
     private static NpgsqlBatchCommand InsertMessages(CommitColumns c) => Command(
         CommitSql.InsertMessages, List(c.MessageMailbox), List(c.MessageNumber), List(c.MessageFolder),
@@ -198,6 +212,17 @@ internal sealed class CommitStatements : IDisposable
         }
 
         return command;
+    }
+
+    /// <summary>Every batch runs one of these, right after the lock (invariant I3).</summary>
+    private (Func<bool>, NpgsqlBatchCommand)[] Checks(CommitColumns c) =>
+        [(() => !AreBodiesFirst(c), Check(c)), (() => AreBodiesFirst(c), Then(Check(c), InsertBodies(c)))];
+
+    private NpgsqlBatchCommand Check(CommitColumns c)
+    {
+        _incarnation.Add(new());
+        return Command(
+            CommitSql.Check, Node(), _incarnation[^1], List(c.GuardCell), List(c.GuardShard), List(c.GuardEpoch));
     }
 
     private NpgsqlParameter<int> Node()

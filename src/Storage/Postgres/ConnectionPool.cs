@@ -28,29 +28,50 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     private bool _isPausing;
     private bool _isDisposed;
 
+    /// <summary>The time since which callers have been waiting without a break, or of the last growth.</summary>
+    private long _shortSince;
+    private bool _isGrowthPlanned;
+
+    /// <summary>
+    /// Beyond its reserve, the pool opens a connection each time that callers have been waiting for this long. A short
+    /// burst is served sooner by the open ones, and every connection takes several MiB in the server.
+    /// </summary>
+    public TimeSpan GrowthDelay { get; init; }
+
     /// <summary>Switches to another source. Connections of the old one are not lent again.</summary>
     public void Take(DatabaseSource next) => Change(() => _source = next);
 
     public void Dispose() => Change(() => _isDisposed = true);
 
     /// <exception cref="NpgsqlException">No connection is open, and none could be opened.</exception>
-    public async ValueTask<Loan> RentAsync(CancellationToken cancellationToken)
+    public ValueTask<Loan> RentAsync(CancellationToken cancellationToken) =>
+        RentAsync(isLookup: false, cancellationToken);
+
+    /// <param name="isLookup">True if the connection may be tuned. Such callers get one that is, if possible.</param>
+    /// <exception cref="NpgsqlException">No connection is open, and none could be opened.</exception>
+    public async ValueTask<Loan> RentAsync(bool isLookup, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        LinkedListNode<TaskCompletionSource<Loan>> request;
-        lock (_gate)
+        var loan = await TakeAsync(isLookup, cancellationToken).ConfigureAwait(false);
+        if (loan.IsTuned == isLookup || (isLookup && !HasIdleUntuned()))
         {
-            if (_idle is [.., var last] && IsUsable(last))
-            {
-                return TakeIdle();
-            }
-
-            request = _waiting.AddLast(
-                new TaskCompletionSource<Loan>(TaskCreationOptions.RunContinuationsAsynchronously));
-            Dispatch();
+            return loan;
         }
 
-        return await WaitAsync(request, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            _ = await Sql.RunAsync(
+                loan.Connection, isLookup ? LookupBatch.TuneSession : LookupBatch.ResetSession, CancellationToken.None)
+                .ConfigureAwait(false);
+            loan.IsTuned = isLookup;
+            return loan;
+        }
+        catch
+        {
+            loan.HasFailed = true;
+            loan.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Finds the idle connections that have broken, before a caller gets one of them.</summary>
@@ -105,6 +126,35 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         }
     }
 
+    private ValueTask<Loan> TakeAsync(bool prefersTuned, CancellationToken cancellationToken)
+    {
+        LinkedListNode<TaskCompletionSource<Loan>> request;
+        lock (_gate)
+        {
+            var at = Math.Max(_idle.FindLastIndex(loan => loan.IsTuned == prefersTuned), 0);
+            if (at < _idle.Count && IsUsable(_idle[at]))
+            {
+                return new(TakeIdle(at));
+            }
+
+            _shortSince = _waiting.Count == 0 ? s_time.GetTimestamp() : _shortSince;
+            request = _waiting.AddLast(
+                new TaskCompletionSource<Loan>(TaskCreationOptions.RunContinuationsAsynchronously));
+            Dispatch();
+        }
+
+        return new(WaitAsync(request, cancellationToken));
+    }
+
+    /// <summary>Tuning and resetting take a round trip each, so only a connection that is spare is tuned.</summary>
+    private bool HasIdleUntuned()
+    {
+        lock (_gate)
+        {
+            return _idle.Exists(static loan => !loan.IsTuned);
+        }
+    }
+
     private async Task<Loan> WaitAsync(
         LinkedListNode<TaskCompletionSource<Loan>> request, CancellationToken cancellationToken)
     {
@@ -134,7 +184,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         while (_idle.Count > 0 && _waiting.First is { } request)
         {
             _waiting.RemoveFirst();
-            request.Value.SetResult(TakeIdle());
+            request.Value.SetResult(TakeIdle(_idle.Count - 1));
         }
 
         if (_isDisposed)
@@ -143,7 +193,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         }
 
         var attemptsMax = !_isRefused ? size : _isPausing && _open > 0 ? 0 : 1;
-        for (; _opening < Math.Min(_waiting.Count, attemptsMax) && _open + _opening < size; _opening++)
+        for (; _opening < Math.Min(_waiting.Count, attemptsMax) && _open + _opening < size && TryGrow(); _opening++)
         {
             _ = Task.Run(OpenAsync);
         }
@@ -151,10 +201,33 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 
     private bool IsUsable(Loan loan) => !_isDisposed && loan.Source == _source && loan.Server == _source.Server;
 
-    private Loan TakeIdle()
+    private bool TryGrow()
     {
-        var loan = _idle[^1];
-        _idle.RemoveAt(_idle.Count - 1);
+        if (_open + _opening < reserve || s_time.GetElapsedTime(_shortSince) >= GrowthDelay)
+        {
+            _shortSince = s_time.GetTimestamp();
+            return true;
+        }
+
+        if (!_isGrowthPlanned)
+        {
+            _isGrowthPlanned = true;
+            _ = DispatchLaterAsync();
+        }
+
+        return false;
+    }
+
+    private async Task DispatchLaterAsync()
+    {
+        await Task.Delay(GrowthDelay, s_time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        Change(() => _isGrowthPlanned = false);
+    }
+
+    private Loan TakeIdle(int at)
+    {
+        var loan = _idle[at];
+        _idle.RemoveAt(at);
         return loan;
     }
 
@@ -256,6 +329,9 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 
         /// <summary>Set this after an error that may have left a transaction or a reader open.</summary>
         public bool HasFailed { get; set; }
+
+        /// <summary>True while the session has the planner settings of <see cref="LookupBatch"/>.</summary>
+        public bool IsTuned { get; set; }
 
         public DatabaseSource Source { get; } = from;
 

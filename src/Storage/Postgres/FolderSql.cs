@@ -5,14 +5,14 @@ using MailCluster.Storage.Collections;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// SQL for the IMAP changes other than adding and removing messages. These statements are rare, so they are not
+/// SQL for the IMAP changes other than adding and removing messages. Most statements are rare, so they are not
 /// prepared. They check their preconditions by counting rows, as in <see cref="CommitSql"/>.
 /// </summary>
 internal static class FolderSql
 {
     public const string FolderExists = "the folder already exists";
 
-    private const string SetFlags =
+    public const string SetFlags =
         "WITH f AS (UPDATE folder SET highest_modseq = $3 WHERE mailbox = $1 AND id = $2 AND highest_modseq <= $3 "
         + "RETURNING 1), c AS (UPDATE message SET flags = (flags & ~$5::int) | $6::int, "
         + "keywords = (keywords & ~$7::bigint) | $8::bigint, modseq = $3, changed = $3 WHERE mailbox = $1 "
@@ -64,7 +64,7 @@ internal static class FolderSql
         + "AND number = ANY ($4) AND folder = $2 AND (modseq <= $7 OR modseq = $3) "
         + $"AND more_keywords IS DISTINCT FROM {ChangedMoreKeywords}";
 
-    private const string RaiseRecent =
+    public const string RaiseRecent =
         "UPDATE folder SET recent_from = greatest(recent_from, $3) WHERE mailbox = $1 AND id = $2";
 
     private const string SetUids =

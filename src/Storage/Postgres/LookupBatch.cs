@@ -9,16 +9,24 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal static class LookupBatch
 {
-    // A batch is one implicit transaction, and these settings end with it. As in CommitConnection, a plan may be made
-    // while the tables are empty, when the planner would prefer to scan them.
-    private const string Settings =
-        "SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('enable_seqscan', 'off', true), "
-        + "set_config('enable_hashjoin', 'off', true), set_config('enable_mergejoin', 'off', true), "
-        + "set_config('jit', 'off', true)";
+    // As in CommitConnection, a plan may be made while the tables are empty, when the planner would prefer to scan
+    // them. Parallel workers would mix up the rows of a CombinedLookup.
+    private static readonly (string Name, string Value)[] s_settings =
+    [
+        ("plan_cache_mode", "force_generic_plan"), ("enable_seqscan", "off"), ("enable_hashjoin", "off"),
+        ("enable_mergejoin", "off"), ("jit", "off"), ("max_parallel_workers_per_gather", "0"),
+    ];
 
-    /// <summary>Returns a batch whose first result is that of the settings.</summary>
-    public static NpgsqlBatch Create(NpgsqlConnection connection) =>
-        new(connection) { BatchCommands = { new(Settings) } };
+    /// <summary>A batch is one implicit transaction, and these settings end with it.</summary>
+    private static readonly string s_setForBatch = Set(static value => $"'{value}', true");
+
+    /// <summary>Gives a session the settings until <see cref="ResetSession"/>.</summary>
+    public static string TuneSession { get; } = Set(static value => $"'{value}', false");
+
+    public static string ResetSession { get; } = Set(static _ => "NULL, false");
+
+    public static NpgsqlBatch Create(LookupConnection connection) => connection.IsTuned
+        ? new(connection.Connection) : new(connection.Connection) { BatchCommands = { new(s_setForBatch) } };
 
     /// <param name="values">As for <see cref="Sql.Of"/>.</param>
     public static NpgsqlBatch With(this NpgsqlBatch batch, string sql, params ReadOnlySpan<object?> values)
@@ -30,11 +38,19 @@ internal static class LookupBatch
     }
 
     /// <summary>Returns a reader at the first query's result. Its columns must be read in order.</summary>
-    public static async ValueTask<NpgsqlDataReader> StreamAsync(
-        this NpgsqlBatch batch, CancellationToken cancellationToken)
+    public static ValueTask<NpgsqlDataReader> StreamAsync(this NpgsqlBatch batch, CancellationToken stop) =>
+        batch.ReadAsync(CommandBehavior.SequentialAccess, stop);
+
+    /// <summary>Returns a reader at the first query's result.</summary>
+    public static async ValueTask<NpgsqlDataReader> ReadAsync(
+        this NpgsqlBatch batch, CommandBehavior behavior, CancellationToken cancellationToken)
     {
-        var rows = await batch.ExecuteReaderAsync(CommandBehavior.SequentialAccess, cancellationToken)
-            .ConfigureAwait(false);
+        var rows = await batch.ExecuteReaderAsync(behavior, cancellationToken).ConfigureAwait(false);
+        if (batch.BatchCommands[0].CommandText != s_setForBatch)
+        {
+            return rows;
+        }
+
         try
         {
             _ = await rows.NextResultAsync(cancellationToken).ConfigureAwait(false);
@@ -46,4 +62,10 @@ internal static class LookupBatch
             throw;
         }
     }
+
+    private static string Set(Func<string, string> arguments) =>
+        "SELECT " + string.Join(", ", s_settings.Select(one => $"set_config('{one.Name}', {arguments(one.Value)})"));
 }
+
+/// <param name="IsTuned">True if the session has the settings of <see cref="LookupBatch"/> already.</param>
+internal readonly record struct LookupConnection(NpgsqlConnection Connection, bool IsTuned);

@@ -31,7 +31,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        return pool.ReadAsync(
+        return pool.LookUpAsync(
             ReadBodyAsync, new Piece(default, default, body.Value, offset, destination), cancellationToken);
     }
 
@@ -41,7 +41,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         if (!destination.IsEmpty)
         {
-            _ = await pool.ReadAsync(
+            _ = await pool.LookUpAsync(
                 static (connection, piece, stop) => ReadChunksAsync(
                     connection, piece.Body, piece.Offset, piece.Destination.Length, piece.Destination, stop),
                 new Piece(default, default, body.Value, offset, destination), cancellationToken).ConfigureAwait(false);
@@ -58,7 +58,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     public ValueTask<int> ReadMessageAsync(
         MailboxId mailbox, MessageNumber number, BodyId body, Memory<byte> destination,
         CancellationToken cancellationToken) =>
-        pool.ReadAsync(
+        pool.LookUpAsync(
             ReadMessageAsync, new Piece(mailbox.Value, number.Value, body.Value, 0, destination), cancellationToken);
 
     public async ValueTask<int> ReadBeginningsAsync(
@@ -72,16 +72,16 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
             destination = destination[(wanted.Gap + wanted.Octets)..];
         }
 
-        var lengths = await pool.ReadAsync(BodyRanges.ReadAsync, ranges, cancellationToken).ConfigureAwait(false);
+        var lengths = await pool.LookUpAsync(BodyRanges.ReadAsync, ranges, cancellationToken).ConfigureAwait(false);
         return lengths.TakeWhile((length, index) => length == ranges[index].Destination.Length).Count();
     }
 
     private static async ValueTask<int?> ReadRangeAsync(
-        NpgsqlConnection connection, BodyRange range, CancellationToken cancellationToken) =>
+        LookupConnection connection, BodyRange range, CancellationToken cancellationToken) =>
         (await BodyRanges.ReadAsync(connection, [range], cancellationToken).ConfigureAwait(false))[0];
 
     private static async ValueTask<int> ReadMessageAsync(
-        NpgsqlConnection connection, Piece piece, CancellationToken cancellationToken)
+        LookupConnection connection, Piece piece, CancellationToken cancellationToken)
     {
         await using var batch = LookupBatch.Create(connection).With(
             HeadOfMessage, piece.Mailbox, piece.Number, piece.Body, piece.Destination.Length);
@@ -92,7 +92,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
     /// The body no longer exists, because its message was removed too long ago.
     /// </exception>
     private static async ValueTask<int> ReadBodyAsync(
-        NpgsqlConnection connection, Piece piece, CancellationToken cancellationToken)
+        LookupConnection connection, Piece piece, CancellationToken cancellationToken)
     {
         if (piece.Offset > BodyLayout.HeadOctetsMax - piece.Destination.Length)
         {
@@ -109,7 +109,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
 
     /// <summary>Returns the number of bytes read, or null if the query finds no row.</summary>
     private static async ValueTask<int?> ReadHeadAsync(
-        NpgsqlConnection connection, NpgsqlBatch batch, Piece piece, CancellationToken cancellationToken)
+        LookupConnection connection, NpgsqlBatch batch, Piece piece, CancellationToken cancellationToken)
     {
         long octets;
         int taken;
@@ -138,7 +138,7 @@ internal sealed class PostgresBodyStore(ReadPool pool, PostgresIds ids) : IBodyS
 
     /// <param name="offset">The offset from the start of the first chunk.</param>
     private static async ValueTask<int> ReadChunksAsync(
-        NpgsqlConnection connection, long body, long offset, int length, Memory<byte> destination,
+        LookupConnection connection, long body, long offset, int length, Memory<byte> destination,
         CancellationToken cancellationToken)
     {
         await using var batch = LookupBatch.Create(connection).With(

@@ -205,7 +205,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             var (lanes, reads) = (_lanes, _reads);
             CreateSources(peer);
             await Task.WhenAll(_writers.Select(writer => writer.TakeAsync(_lanes, peer))).ConfigureAwait(false);
-            _feed.Take(_lanes);
+            _feed.Take(_reads);
             _pool!.Take(_reads);
             _node = peer;
             _availability.NodeTaken();
@@ -234,7 +234,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             settings.Timeout = silence;
             settings.CommandTimeout = silence;
             settings.MaxAutoPrepare = 96;
-            settings.AutoPrepareMinUsages = 3;
+            settings.AutoPrepareMinUsages = 2;
         });
     }
 
@@ -266,7 +266,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         (_pool, _database.Spares) = (pool, pool.Connections);
         _retiredPosition = await pool.ReadAsync(ReadRetiredPositionAsync, fence, cancellationToken)
             .ConfigureAwait(false);
-        var feed = new ChangeFeed(_lanes, ApplicationName(fence), _availability, options, WatchedBeat(fence), log);
+        var feed = new ChangeFeed(_reads, ApplicationName(fence), _availability, options, WatchedBeat(fence), log);
         _feed = feed;
         var bodies = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Bodies, cancellationToken)
             .ConfigureAwait(false);

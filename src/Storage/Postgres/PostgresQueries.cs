@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Data;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -7,6 +8,9 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
 {
     /// <summary>So many statements end well within the command timeout.</summary>
     private const int StatementsPerBatch = 250;
+
+    /// <summary>True if the session has the settings of <see cref="LookupBatch"/> already.</summary>
+    public bool IsTuned { get; init; }
 
     public ValueTask<int> RunAsync(string sql, params object?[] values) => Sql.RunAsync(connection, sql, stop, values);
 
@@ -29,16 +33,18 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
     public async ValueTask LookUpAsync(params SqlLookup[] lookups)
     {
         await using var batch = lookups.Aggregate(
-            LookupBatch.Create(connection), static (batch, lookup) => batch.With(lookup.Sql, lookup.Values));
-        await using var rows = await batch.ExecuteReaderAsync(stop).ConfigureAwait(false);
+            LookupBatch.Create(new(connection, IsTuned)),
+            static (batch, lookup) => batch.With(lookup.Sql, lookup.Values));
+        await using var rows = await batch.ReadAsync(CommandBehavior.Default, stop).ConfigureAwait(false);
         var row = new PostgresRow(rows);
         foreach (var lookup in lookups)
         {
-            _ = await rows.NextResultAsync(stop).ConfigureAwait(false);
             while (await rows.ReadAsync(stop).ConfigureAwait(false))
             {
                 lookup.Add(row);
             }
+
+            _ = await rows.NextResultAsync(stop).ConfigureAwait(false);
         }
     }
 

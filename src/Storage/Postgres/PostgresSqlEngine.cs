@@ -35,6 +35,12 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
         Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.ReadAsync(
             static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
 
+    public ValueTask<T> ReadByIndexAsync<T>(
+        Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
+        Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.LookUpAsync(
+            static (lent, read, stop) => read(new PostgresQueries(lent.Connection, stop) { IsTuned = lent.IsTuned }),
+            read, cancellationToken);
+
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
     {
         write = AuditScope.Join(write, time);
@@ -120,6 +126,11 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
             !hasBegun && thrown.InnerException is PostgresException error && PostgresErrors.IsPassing(error))
         {
             return null;
+        }
+        catch (StoreUnavailableException) when (isNotifying)
+        {
+            feed.RaiseUnknown();
+            throw;
         }
         finally
         {

@@ -16,13 +16,19 @@ internal sealed class ReadPool(
     /// <summary>All but one of these can replace a connection of another kind that cannot be reopened.</summary>
     private const int Reserve = 3;
 
+    /// <summary>A new connection needs about this long to log in and plan its first queries.</summary>
+    private static readonly TimeSpan s_growthDelay = TimeSpan.FromMilliseconds(50);
+
     // Searches and exports get half of the connections, and those of one tenant get a quarter.
     private readonly SemaphoreSlim _bulk = new(Math.Max(1, options.ReadConnections / 2));
     private readonly KeyedSlots<TenantId> _bulkOfTenant = new(Math.Max(1, options.ReadConnections / 4));
     private int _waiting;
 
     public ConnectionPool Connections { get; } =
-        new(source, options.ReadConnections, Math.Min(Reserve, options.ReadConnections));
+        new(source, options.ReadConnections, Math.Min(Reserve, options.ReadConnections))
+        {
+            GrowthDelay = s_growthDelay,
+        };
 
     public void Dispose()
     {
@@ -38,9 +44,14 @@ internal sealed class ReadPool(
     /// </exception>
     public ValueTask<TResult> ReadAsync<TState, TResult>(
         Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
-        CancellationToken cancellationToken) => BulkReads.Tenant is { } tenant
-            ? RunInShareAsync(tenant, read, state, cancellationToken)
-            : RunAsync(read, state, cancellationToken);
+        CancellationToken cancellationToken) => ReadAsync(
+            static (lent, work, stop) => work.read(lent.Connection, work.state, stop), (read, state), isLookup: false,
+            cancellationToken);
+
+    /// <summary>Like ReadAsync, for queries that run in a <see cref="LookupBatch"/>.</summary>
+    public ValueTask<TResult> LookUpAsync<TState, TResult>(
+        Func<LookupConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
+        CancellationToken cancellationToken) => ReadAsync(read, state, isLookup: true, cancellationToken);
 
     /// <summary>
     /// Runs an administrative transaction, which may take long and is not cancelled once started. It is committed when
@@ -50,22 +61,29 @@ internal sealed class ReadPool(
         Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
     {
         return await RunAsync(
-            static async (connection, work, stop) =>
+            static async (lent, work, stop) =>
             {
                 stop.ThrowIfCancellationRequested();
                 await using var transaction =
-                    await connection.BeginTransactionAsync(CancellationToken.None).ConfigureAwait(false);
-                var result = await work(connection, CancellationToken.None).ConfigureAwait(false);
+                    await lent.Connection.BeginTransactionAsync(CancellationToken.None).ConfigureAwait(false);
+                var result = await work(lent.Connection, CancellationToken.None).ConfigureAwait(false);
                 await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
                 return result;
             },
             write,
+            isLookup: false,
             cancellationToken).ConfigureAwait(false);
     }
 
+    private ValueTask<TResult> ReadAsync<TState, TResult>(
+        Func<LookupConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state, bool isLookup,
+        CancellationToken cancellationToken) => BulkReads.Tenant is { } tenant
+            ? RunInShareAsync(tenant, read, state, isLookup, cancellationToken)
+            : RunAsync(read, state, isLookup, cancellationToken);
+
     private async ValueTask<TResult> RunInShareAsync<TState, TResult>(
-        TenantId tenant, Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
-        CancellationToken cancellationToken)
+        TenantId tenant, Func<LookupConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
+        bool isLookup, CancellationToken cancellationToken)
     {
         // A read inside this one must not wait for the share that this one holds.
         BulkReads.Suspend();
@@ -76,7 +94,7 @@ internal sealed class ReadPool(
                 await _bulk.WaitAsync(cancellationToken).ConfigureAwait(false);
                 try
                 {
-                    return await RunAsync(read, state, cancellationToken).ConfigureAwait(false);
+                    return await RunAsync(read, state, isLookup, cancellationToken).ConfigureAwait(false);
                 }
                 finally
                 {
@@ -87,15 +105,15 @@ internal sealed class ReadPool(
     }
 
     private async ValueTask<TResult> RunAsync<TState, TResult>(
-        Func<NpgsqlConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state,
+        Func<LookupConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state, bool isLookup,
         CancellationToken cancellationToken)
     {
         try
         {
-            using var loan = await RentAsync(cancellationToken).ConfigureAwait(false);
+            using var loan = await RentAsync(isLookup, cancellationToken).ConfigureAwait(false);
             metrics.Reads.Add(1);
             loan.HasFailed = true;
-            var result = await read(loan.Connection, state, cancellationToken).ConfigureAwait(false);
+            var result = await read(new(loan.Connection, loan.IsTuned), state, cancellationToken).ConfigureAwait(false);
             loan.HasFailed = false;
             return result;
         }
@@ -105,7 +123,7 @@ internal sealed class ReadPool(
         }
     }
 
-    private async ValueTask<ConnectionPool.Loan> RentAsync(CancellationToken cancellationToken)
+    private async ValueTask<ConnectionPool.Loan> RentAsync(bool isLookup, CancellationToken cancellationToken)
     {
         if (availability.IsUnreachable)
         {
@@ -120,7 +138,7 @@ internal sealed class ReadPool(
 
         try
         {
-            return await Connections.RentAsync(cancellationToken).ConfigureAwait(false);
+            return await Connections.RentAsync(isLookup, cancellationToken).ConfigureAwait(false);
         }
         finally
         {

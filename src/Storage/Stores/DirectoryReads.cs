@@ -23,6 +23,11 @@ internal static class DirectoryReads
 
     public const string FindAlias = AliasesStart + "l.folded = $2 AND l.domain = " + IdOfDomain + AliasesEnd;
 
+    // The types of the columns of those three queries; see SqlLookup.Columns.
+    public const string DomainTypes = "nntntt";
+    public const string AccountTypes = "nnnttbnbbnnttnntntnnnnnnntn";
+    public const string AliasTypes = "ntttn";
+
     private const string IdOfDomain = "(SELECT id FROM domain WHERE folded = $1)";
 
     private const string Domains =

@@ -57,23 +57,20 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
         + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2";
 
-    /// <summary>
-    /// Keeps the id of the folder named $2 until the end of PostgreSQL's transaction, so that a concurrent rename
-    /// cannot make the statements of one batch read different folders.
-    /// </summary>
-    private const string PinFolder =
-        "SELECT set_config('mailcluster.folder', coalesce((SELECT id FROM (SELECT * FROM folder WHERE name <> '' "
-        + "AND (mailbox, name) >= ($1, $2) ORDER BY mailbox, name LIMIT 1) f WHERE mailbox = $1 AND name = $2), 0)"
-        + "::text, true)::bigint";
+    private const string IdOfName =
+        "(SELECT id FROM (SELECT * FROM folder WHERE name <> '' AND (mailbox, name) >= ($1, $2) "
+        + "ORDER BY mailbox, name LIMIT 1) f WHERE mailbox = $1 AND name = $2)";
 
-    private static readonly string s_findPinnedHead = OfPinned(FindHead);
-    private static readonly string s_listPinnedMessages = OfPinned(ListMessages);
+    private const string FolderTypes = "ntnnntnnnnnn";
+
+    private static readonly string s_listNamedMessages = ListMessages
+        .Replace("$2", IdOfName, StringComparison.Ordinal).Replace("$3", "0", StringComparison.Ordinal);
 
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
     public ValueTask<MailboxFolders?> ListAsync(
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
-        engine.ReadAsync(async session =>
+        engine.ReadByIndexAsync(async session =>
         {
             var summary = new SqlLookup<MailboxFolders>(
                 Summary,
@@ -82,13 +79,13 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
                     HasShares = !row.IsNull(1),
                     HasGrants = !row.IsNull(2),
                 },
-                mailbox.Value);
+                mailbox.Value) { Columns = "nnn" };
             var folders = new SqlLookup<FolderRow>(
-                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value);
+                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value) { Columns = FolderTypes };
             var subscribed = new SqlLookup<string>(
                 "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
-                mailbox.Value);
-            await session.LookUpAsync(summary, folders, subscribed).ConfigureAwait(false);
+                mailbox.Value) { Columns = "t" };
+            await session.LookUpAsync(new CombinedLookup(summary, folders, subscribed)).ConfigureAwait(false);
             return summary.Rows is [var found]
                 ? found with { Folders = folders.Rows, Subscribed = subscribed.Rows } : null;
         },
@@ -96,7 +93,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 
     ValueTask<MailboxFolders?> IFolderStore.FindAsync(
         MailboxId mailbox, string name, CancellationToken cancellationToken) =>
-        engine.ReadAsync(async session =>
+        engine.ReadByIndexAsync(async session =>
         {
             var named = Named(mailbox, name);
             await named.RunAsync(session).ConfigureAwait(false);
@@ -107,10 +104,10 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     /// <remarks>Only a cluster calls it, so it may use the dialect of PostgreSQL.</remarks>
     ValueTask<(MailboxFolders? Folders, FolderView? View)> IFolderStore.FindWithViewAsync(
         MailboxId mailbox, string name, FolderView? known) =>
-        engine.ReadAsync(async session =>
+        engine.ReadByIndexAsync(async session =>
         {
             var named = Named(mailbox, name);
-            var view = known is null ? await LoadNamedAsync(session, mailbox, named).ConfigureAwait(false)
+            var view = known is null ? await LoadNamedAsync(session, mailbox, name, named).ConfigureAwait(false)
                 : await ReadChangesAsync(session, mailbox, known, named).ConfigureAwait(false) is { } delta
                     ? known.With(delta) : null;
             return (await FoldersOfAsync(session, mailbox, named.Rows).ConfigureAwait(false), view);
@@ -119,35 +116,35 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
-        await engine.ReadAsync(
+        await engine.ReadByIndexAsync(
             session => session.ListAsync(
                 Folders + "AND f.id = $2", ReadCounts, mailbox.Value, (long)folder.Value),
             cancellationToken).ConfigureAwait(false) is [var counts] ? counts : None;
 
     public ValueTask<FolderView?> LoadAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
-        engine.ReadAsync(async session =>
+        engine.ReadByIndexAsync(async session =>
         {
             var (heads, keywords) = (HeadOf(mailbox, folder), KeywordsOf(mailbox));
-            var messages = new SqlLookup<FolderMessage>(ListMessages, Read, mailbox.Value, (long)folder.Value, 0L);
-            await session.LookUpAsync(heads, messages, keywords).ConfigureAwait(false);
+            var messages = Messages(ListMessages, mailbox.Value, (long)folder.Value, 0L);
+            await session.LookUpAsync(new CombinedLookup(heads, messages, keywords)).ConfigureAwait(false);
             return heads.Rows is [var head] ? head.ViewOf(folder, keywords.Rows, messages.Rows) : null;
         },
         cancellationToken);
 
     public ValueTask<FolderDelta?> ReadChangesAsync(
         MailboxId mailbox, FolderView since, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => ReadChangesAsync(session, mailbox, since), cancellationToken);
+        engine.ReadByIndexAsync(session => ReadChangesAsync(session, mailbox, since), cancellationToken);
 
     public async ValueTask<bool> IsCurrentAsync(
         MailboxId mailbox, FolderView view, CancellationToken cancellationToken) =>
-        await engine.ReadAsync(session => HeadAsync(session, mailbox, view.Folder), cancellationToken)
+        await engine.ReadByIndexAsync(session => HeadAsync(session, mailbox, view.Folder), cancellationToken)
             .ConfigureAwait(false) is [var head]
         && (head.Validity, head.Next, head.Highest) == (view.UidValidity, view.UidNext, view.HighestModSeq);
 
     public ValueTask<ImmutableArray<Uid>?> FindRemovedAsync(
         MailboxId mailbox, FolderId folder, ModSeq since, CancellationToken cancellationToken) =>
-        engine.ReadAsync<ImmutableArray<Uid>?>(async session =>
+        engine.ReadByIndexAsync<ImmutableArray<Uid>?>(async session =>
         {
             var (heads, removed) = (HeadOf(mailbox, folder), RemovedFrom(mailbox, folder, since));
             await session.LookUpAsync(heads, removed).ConfigureAwait(false);
@@ -155,9 +152,8 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         },
         cancellationToken);
 
-    private static string OfPinned(string sql) => sql
-        .Replace("$2", "(SELECT current_setting('mailcluster.folder')::bigint)", StringComparison.Ordinal)
-        .Replace("$3", "0", StringComparison.Ordinal);
+    private static SqlLookup<FolderMessage> Messages(string sql, params object?[] values) =>
+        new(sql, Read, values) { Columns = "nnnnnnnnnnt" };
 
     private static SqlLookup<(FolderRow Folder, bool IsSubscribed)> Named(MailboxId mailbox, string name)
     {
@@ -165,7 +161,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         var isText = !name.EnumerateRunes().Any(static rune => rune.Value is 0 or 0xFFFD);
         return new(
             FindFolder, static row => (ReadFolder(row, withCounts: true), row.Number(12) > 0), mailbox.Value,
-            isText ? name : "");
+            isText ? name : "") { Columns = FolderTypes + "n" };
     }
 
     private static async ValueTask<MailboxFolders?> FoldersOfAsync(
@@ -174,14 +170,16 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
             [.. rows.Select(static row => row.Folder)],
             [.. rows.Where(static row => row.IsSubscribed).Select(static row => row.Folder.Name)], IsNew: false);
 
-    private static async ValueTask<FolderView?> LoadNamedAsync(ISqlSession session, MailboxId mailbox, SqlLookup named)
+    /// <summary>All parts have one snapshot, so a concurrent rename cannot make them read different folders.</summary>
+    private static async ValueTask<FolderView?> LoadNamedAsync(
+        ISqlSession session, MailboxId mailbox, string name, SqlLookup<(FolderRow Folder, bool IsSubscribed)> named)
     {
-        var pinned = new SqlLookup<FolderId>(PinFolder, static row => new((int)row.Number(0)), named.Values);
-        var heads = new SqlLookup<Head>(s_findPinnedHead, Head.Read, mailbox.Value);
-        var messages = new SqlLookup<FolderMessage>(s_listPinnedMessages, Read, mailbox.Value);
-        var keywords = KeywordsOf(mailbox);
-        await session.LookUpAsync(named, pinned, heads, messages, keywords).ConfigureAwait(false);
-        return heads.Rows is [var head] ? head.ViewOf(pinned.Rows[0], keywords.Rows, messages.Rows) : null;
+        var (messages, keywords) = (Messages(s_listNamedMessages, named.Values), KeywordsOf(mailbox));
+        await session.LookUpAsync(new CombinedLookup(named, messages, keywords)).ConfigureAwait(false);
+        return named.Rows.FirstOrDefault(row => row.Folder.Name == name).Folder is { } folder
+            ? new Head(folder.UidValidity, folder.UidNext, folder.HighestModSeq, Floor: 0)
+                .ViewOf(folder.Id, keywords.Rows, messages.Rows)
+            : null;
     }
 
     /// <param name="before">Other lookups for the same round trip.</param>
@@ -190,10 +188,11 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     {
         var (heads, keywords) = (HeadOf(mailbox, since.Folder), KeywordsOf(mailbox));
         var removed = RemovedFrom(mailbox, since.Folder, since.HighestModSeq);
-        var messages = new SqlLookup<FolderMessage>(
-            ListChanges, Read, mailbox.Value, (long)since.Folder.Value,
+        var messages = Messages(
+            ListChanges, mailbox.Value, (long)since.Folder.Value,
             since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value, since.HighestModSeq.Value);
-        await session.LookUpAsync([.. before, heads, messages, keywords, removed]).ConfigureAwait(false);
+        await session.LookUpAsync(new CombinedLookup([.. before, heads, messages, keywords, removed]))
+            .ConfigureAwait(false);
 
         // The tombstone floor is per mailbox. An unchanged folder has not lost any removal below it.
         return heads.Rows is not [var head] || head.Validity != since.UidValidity
@@ -204,10 +203,10 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 
     private static SqlLookup<Uid> RemovedFrom(MailboxId mailbox, FolderId folder, ModSeq since) => new(
         "SELECT uid FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
-        static row => new Uid((uint)row.Number(0)), mailbox.Value, since.Value, (long)folder.Value);
+        static row => new Uid((uint)row.Number(0)), mailbox.Value, since.Value, (long)folder.Value) { Columns = "n" };
 
     private static SqlLookup<Head> HeadOf(MailboxId mailbox, FolderId folder) =>
-        new(FindHead, Head.Read, mailbox.Value, (long)folder.Value);
+        new(FindHead, Head.Read, mailbox.Value, (long)folder.Value) { Columns = "nnnn" };
 
     private static ValueTask<ImmutableArray<Head>> HeadAsync(
         ISqlSession session, MailboxId mailbox, FolderId folder) =>
@@ -232,7 +231,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 
     /// <summary>Run it after the messages' lookup. A keyword gets its name before any message uses it.</summary>
     private static SqlLookup<string> KeywordsOf(MailboxId mailbox) =>
-        new(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value);
+        new(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value) { Columns = "t" };
 
     internal static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
         new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),

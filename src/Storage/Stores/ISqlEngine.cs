@@ -7,6 +7,10 @@ internal interface ISqlReader
 {
     /// <exception cref="StoreUnavailableException">The database cannot be read.</exception>
     ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
+
+    /// <summary>Like ReadAsync, but cheaper. Every query must be fit to be a <see cref="SqlLookup"/>.</summary>
+    ValueTask<T> ReadByIndexAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
+        ReadAsync(read, cancellationToken);
 }
 
 /// <summary>Abstracts SQLite and PostgreSQL for the stores that are written once for both.</summary>

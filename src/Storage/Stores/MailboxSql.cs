@@ -17,6 +17,9 @@ internal static class MailboxSql
         "SELECT id, name, uidvalidity, uid_next, highest_modseq, last_number, octets, special_use, own_uids_from "
         + "FROM folder WHERE mailbox = $1 ORDER BY id";
 
+    /// <summary>The <see cref="SqlLookup.Columns"/> of <see cref="ListFolders"/>.</summary>
+    public const string FolderTypes = "ntnnnnntn";
+
     public const string ListTakenNumbers =
         "SELECT number FROM foreign_unique_id WHERE mailbox = $1 AND number IS NOT NULL";
 
@@ -29,11 +32,13 @@ internal static class MailboxSql
     /// <summary>
     /// Returns no rows if INBOX has more than $2 messages. Within a folder, numbers increase with UIDs.
     /// </summary>
-    public const string ListInbox =
+    public const string ListInbox = ListInboxUnordered + " ORDER BY uid";
+
+    public const string ListInboxUnordered =
         "SELECT number, body, octets, wire_octets, traits, foreign_unique_id FROM message "
         + "WHERE mailbox = $1 AND folder = 1 AND removed IS NULL "
         + $"AND uid < (SELECT CASE WHEN {VisibleFolder.Messages} <= $2 THEN {VisibleFolder.UidNext} ELSE 0 END "
-        + $"{OfInbox}) ORDER BY uid";
+        + $"{OfInbox})";
 
     public const string RenameFolder = "UPDATE folder SET name = $3 WHERE mailbox = $1 AND id = $2";
 

@@ -9,18 +9,17 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
 {
-    private const int RowsPerWrite = 16;
+    private const int RowsPerWrite = 32;
 
-    private static readonly string s_read =
-        "SELECT body, octets FROM message_cache WHERE kind = $1 AND body IN ("
-        + string.Join(", ", Enumerable.Range(2, IMessageCache.ReadMost).Select(static index => $"${index}")) + ")";
+    private const string Read = "SELECT body, octets FROM message_cache WHERE kind = $1 AND body = ANY ($2)";
 
+    // With EXISTS, PostgreSQL may scan all bodies instead of looking up each one.
     private static readonly string s_write =
         "WITH new (body, kind, octets) AS (VALUES "
         + string.Join(", ", Enumerable.Range(0, RowsPerWrite).Select(
             static row => $"(${(row * 3) + 1}, ${(row * 3) + 2}, ${(row * 3) + 3})"))
         + ") INSERT INTO message_cache (body, kind, octets) SELECT body, kind, octets FROM new "
-        + "WHERE EXISTS (SELECT 1 FROM body b WHERE b.id = new.body) ON CONFLICT DO NOTHING";
+        + "WHERE (SELECT 1 FROM body b WHERE b.id = new.body) = 1 ON CONFLICT DO NOTHING";
 
     public ValueTask<ImmutableArray<CachedOctets>> ReadAsync(
         CachedText kind, IReadOnlyList<BodyId> bodies, CancellationToken cancellationToken)
@@ -31,10 +30,10 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
             return new([]);
         }
 
-        object[] values = [(long)kind, .. Padded(bodies, IMessageCache.ReadMost).Select(static body => body.Value)];
-        return engine.ReadAsync(
+        object[] values = [(long)kind, bodies.Select(static body => body.Value).ToArray()];
+        return engine.ReadByIndexAsync(
             session => session.LookUpAsync(
-                s_read, row => new CachedOctets(new BodyId(row.Number(0)), kind, row.Octets(1)), values),
+                Read, row => new CachedOctets(new BodyId(row.Number(0)), kind, row.Octets(1)), values),
             cancellationToken);
     }
 
@@ -47,7 +46,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
                 {
                     _ = await session.RunAsync(
                         s_write,
-                        [.. Padded(some, RowsPerWrite).SelectMany(
+                        [.. Padded(some).SelectMany(
                             static text => (object[])[text.Body.Value, (long)text.Kind, text.Octets])])
                         .ConfigureAwait(false);
                 }
@@ -56,7 +55,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
             },
             cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Pads the list by repeating its last value, which does not change the statement's result.</summary>
-    private static IEnumerable<T> Padded<T>(IReadOnlyList<T> values, int length) =>
-        values.Concat(Enumerable.Repeat(values[^1], length - values.Count));
+    /// <summary>Fills the statement with rows for a body that cannot exist.</summary>
+    private static IEnumerable<CachedOctets> Padded(CachedOctets[] texts) =>
+        texts.Concat(Enumerable.Repeat(new CachedOctets(new BodyId(-1), default, []), RowsPerWrite - texts.Length));
 }

@@ -10,7 +10,7 @@ internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore, IUpcomi
 
     public ValueTask<ImmutableArray<QueueDue>> ListQueuesAsync(
         QueueKey? after, int limit, CancellationToken cancellationToken) =>
-        limit < 1 ? new([]) : engine.ReadAsync(
+        limit < 1 ? new([]) : engine.ReadByIndexAsync(
             session => session.LookUpAsync(
                 OutboundSql.ListQueues, Queue,
                 after?.Shard ?? -1L, after?.Domain ?? "", after?.Tenant.Value + 1 ?? 0, (long)limit),

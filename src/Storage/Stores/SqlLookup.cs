@@ -12,6 +12,9 @@ internal abstract class SqlLookup(string sql, object?[] values)
 
     public object?[] Values => values;
 
+    /// <summary>The types of the columns for a <see cref="CombinedLookup"/>: n is a number, t text, b bytes.</summary>
+    public string Columns { get; init; } = "";
+
     /// <summary>Takes the next row of the result.</summary>
     public abstract void Add(ISqlRow row);
 
@@ -37,7 +40,7 @@ internal static class SqlLookups
 {
     /// <inheritdoc cref="ISqlSession.LookUpAsync"/>
     public static async Task LookUpAsync(this ISqlReader engine, SqlLookup[] lookups, CancellationToken stop) =>
-        _ = await engine.ReadAsync(
+        _ = await engine.ReadByIndexAsync(
             async session =>
             {
                 await session.LookUpAsync(lookups).ConfigureAwait(false);

@@ -78,6 +78,43 @@ public sealed class PostgresConnectionTests : IDisposable
     }
 
     [Fact]
+    public async Task Lookups_keep_their_settings_on_a_spare_connection_and_no_other_borrower_gets_them()
+    {
+        await using var source = (await OpenAsync(await _engine.ConnectionAsync()))
+            .CreateSource("test", settings => settings.Pooling = false);
+        using var pool = new ConnectionPool(source, 2, 2);
+        await pool.RenewAsync(TimeSpan.MaxValue, Token);
+
+        Assert.Equal("off on", await BorrowBothAsync(true, true));
+        Assert.Equal("on off", await BorrowBothAsync(false, true));
+        Assert.Equal("on on", await BorrowBothAsync(false, false));
+
+        async Task<string> BorrowBothAsync(bool isFirstLookup, bool isSecondLookup)
+        {
+            using var first = await pool.RentAsync(isFirstLookup, Token);
+            using var second = await pool.RentAsync(isSecondLookup, Token);
+            return await Sql.ScalarAsync<string>(first.Connection, "SHOW enable_seqscan", Token) + " "
+                + await Sql.ScalarAsync<string>(second.Connection, "SHOW enable_seqscan", Token);
+        }
+    }
+
+    [Fact]
+    public async Task A_pool_grows_only_for_callers_that_have_waited()
+    {
+        await using var source = (await OpenAsync(_proxy.Through(await _engine.ConnectionAsync())))
+            .CreateSource("test", settings => settings.Pooling = false);
+        using var patient = new ConnectionPool(source, 9) { GrowthDelay = TimeSpan.FromHours(1) };
+        using var eager = new ConnectionPool(source, 9) { GrowthDelay = TimeSpan.FromMilliseconds(1) };
+        var before = _proxy.Connections;
+
+        await Task.WhenAll(Enumerable.Range(0, 9).Select(async _ => (await patient.RentAsync(Token)).Dispose()));
+        var held = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => eager.RentAsync(Token).AsTask()));
+
+        Assert.Equal(before + 1 + 3, _proxy.Connections);
+        Array.ForEach(held, loan => loan.Dispose());
+    }
+
+    [Fact]
     public async Task A_failed_transaction_does_not_reach_the_next_borrower()
     {
         await using var store = await _engine.OpenPostgresAsync(TimeProvider.System);

@@ -19,7 +19,7 @@ public sealed class PostgresLookupTests()
             Assert.Empty((await Store.Folders.ReadChangesAsync(alice, view, Token))!.Messages);
         }
 
-        foreach (var statement in (string[])["FROM body WHERE id", "changed > $4"])
+        foreach (var statement in (string[])["FROM body WHERE id", "changed > $"])
         {
             Assert.Equal("0 custom", Assert.Single(await AskAsync(
                 "SELECT custom_plans || ' custom' FROM pg_prepared_statements "

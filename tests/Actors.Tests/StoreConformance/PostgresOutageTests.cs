@@ -40,6 +40,24 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
+    public async Task A_directory_change_whose_answer_was_lost_drops_the_caches_of_its_own_node()
+    {
+        using var engine = new PostgresEngine { Configure = options => options with { RunsOwnJobs = false } };
+        using var proxy = new LossyProxy(engine.Server.Port);
+        engine.Route = connection => Through(connection, proxy.Port);
+        await using var store = await engine.OpenPostgresAsync(TimeProvider.System);
+        await store.AddUserAsync();
+        var isNoticed = false;
+        store.Directory.Changed += _ => isNoticed = true;
+        proxy.Lose("COMMIT\0"u8.ToArray(), ProxyLoss.Answer);
+
+        await Assert.ThrowsAsync<StoreUnavailableException>(() => store.Directory.SetSuspendedAsync(
+            "alice", "example.test", true, TestContext.Current.CancellationToken));
+
+        Assert.True(isNoticed);
+    }
+
+    [Fact]
     public async Task A_write_with_an_unknown_outcome_waits_until_the_database_confirms_it()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
