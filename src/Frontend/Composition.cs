@@ -231,6 +231,7 @@ internal static class Composition
         {
             Iterations = options.Accounts.ScramIterations,
             Realms = options.Accounts.RealmMap,
+            NameLifetime = ChangeTopic.CacheLifetime,
             ForwardsElsewhere = true,
             DecoySecret = cluster?.Database.Secret ?? [],
             PasswordCacheEntries = Math.Max(options.Accounts.MaxCachedLogons, 1),
@@ -240,7 +241,7 @@ internal static class Composition
         services.AddSingleton<AccountMetrics>().AddSingleton(AccountServices.Directory);
         services.AddDirectories(options.Directories);
         services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
-        services.AddSingleton(new MailboxOptions()).AddSingleton<MailboxMetrics>();
+        services.AddSingleton(MailboxOptions.OfNode).AddSingleton<MailboxMetrics>();
         services.AddSingleton(provider => new MailboxRegion(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<IMailStore>().Mailboxes,
             provider.GetRequiredService<IMailStore>().Committer, provider.GetRequiredService<MailboxOptions>(),
@@ -327,7 +328,7 @@ internal static class Composition
             provider.GetRequiredService<Maildrops>(), provider.GetRequiredService<RetentionOptions>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<QuotaMetrics>(),
             provider.GetRequiredService<ILoggerFactory>()));
-        services.AddSingleton(QuotaPolicyOf(options));
+        services.AddSingleton(QuotaPolicyOf(options) with { CacheLifetime = ChangeTopic.CacheLifetime });
         services.AddSingleton(new RetentionOptions
         {
             Interval = options.RetentionSweepInterval,

@@ -80,13 +80,13 @@ internal static class SendingServices
         Limits = provider.GetRequiredService<RecipientLimits>(),
     };
 
-    private static OutgoingMail Outgoing(IServiceProvider provider) => new(
+    private static OutgoingMail Outgoing(IServiceProvider provider) => new OutgoingMail(
         provider.GetRequiredService<IBodyStore>(), provider.GetRequiredService<ISigningKeyStore>(),
         provider.GetRequiredService<IDirectoryStore>(), provider.GetRequiredService<TimeProvider>(),
         provider.GetRequiredService<ILoggerFactory>())
     {
         Sealer = provider.GetRequiredService<ArcSealer>(),
-    };
+    }.FollowNotices();
 
     private static PolicyTransport Transport(IServiceProvider provider)
     {

@@ -375,6 +375,7 @@ internal sealed class MailboxLedger(
         MailboxProtocol.IRequest request, IActorRef asker, bool waitsForQuiet,
         MailboxStash stash, DateTimeOffset now)
     {
+        watch.RefreshIfOld(now);
         switch (request)
         {
             case Deliver deliver when waitsForQuiet || CollidesWithCopy(deliver):

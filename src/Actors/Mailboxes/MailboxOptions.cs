@@ -5,6 +5,9 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>Limits and timeouts of mailbox actors.</summary>
 public sealed record MailboxOptions
 {
+    /// <summary>The options that a node runs with. Phones poll every 15 minutes.</summary>
+    internal static MailboxOptions OfNode { get; } = new() { IdleTimeout = TimeSpan.FromMinutes(20) };
+
     /// <summary>
     /// The maximum number of requests stashed while a mailbox loads. The default is 1024, the same as the actor's
     /// queue.

@@ -17,19 +17,64 @@ public sealed record QuotaNotices(MailboxQuotas Quotas, IBodyStore Bodies, Quota
 /// <param name="quota">The quota loaded with the mailbox, or null if there is none.</param>
 internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, MailboxQuota? quota, bool isMarked)
 {
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(5);
+
+    private DateTimeOffset? _refreshed;
+    private long _version = notices?.Quotas.Version ?? 0;
+    private Task<MailboxQuota?>? _reading;
+
     /// <summary>True if the warning has been delivered or is waiting to be committed.</summary>
     public bool IsMarked { get; set; } = isMarked;
 
     /// <summary>The size below which a removal clears the mark, or null if the mark is not set.</summary>
     public long? RearmBelow => IsMarked ? quota?.Limits.WarningOctets ?? long.MaxValue : null;
 
-    /// <summary>Reloads the quota from the cache, which RCPT has just filled.</summary>
-    public void Refresh() => quota = notices?.Quotas.Held(mailbox) ?? quota;
+    /// <summary>
+    /// Reloads the quota from the cache. If limits have changed and another node has checked the message, the cache is
+    /// empty. The quota is then read while the message is committed.
+    /// </summary>
+    public void Refresh()
+    {
+        if (notices is not { Quotas: var quotas })
+        {
+            return;
+        }
+
+        var version = quotas.Version;
+        if (quotas.Held(mailbox) is { } held)
+        {
+            (quota, _reading) = (held, null);
+        }
+        else if (version != _version || _reading is { Exception: not null })
+        {
+            _reading = quotas.FindAsync(mailbox, CancellationToken.None).AsTask();
+        }
+
+        _version = version;
+    }
+
+    /// <summary>Keeps the quota current in a mailbox that stays loaded but gets no deliveries.</summary>
+    public void RefreshIfOld(DateTimeOffset now)
+    {
+        if (now - (_refreshed ??= now) > s_refreshInterval)
+        {
+            _refreshed = now;
+            Refresh();
+        }
+    }
 
     /// <summary>Returns whether the mailbox is marked as warned but is now below the warning threshold.</summary>
     public bool IsStale(long octets) => octets < RearmBelow;
 
-    public bool IsDue(long octets) => !IsMarked && octets >= quota?.Limits.WarningOctets;
+    public bool IsDue(long octets)
+    {
+        if (_reading is { IsCompletedSuccessfully: true })
+        {
+            (quota, _reading) = (notices!.Quotas.Held(mailbox) ?? quota, null);
+        }
+
+        return !IsMarked && octets >= quota?.Limits.WarningOctets;
+    }
 
     /// <summary>Composes the quota warning; call it only when <see cref="IsDue"/> is true.</summary>
     public (BodyId Body, byte[] Octets, MessageTraits Traits) Write(long used, DateTimeOffset now)

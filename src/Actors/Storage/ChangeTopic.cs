@@ -16,6 +16,11 @@ internal static class ChangeTopic
 
     private const string TenantPrefix = "#tenant:";
 
+    /// <summary>
+    /// The lifetime in the caches that notices keep true. A node that may have missed a notice drops everything.
+    /// </summary>
+    public static readonly TimeSpan CacheLifetime = TimeSpan.FromDays(1);
+
     /// <summary>A setting that concerns the tenant's existing users and domains, such as its suspension.</summary>
     public static string Of(TenantId tenant) => FormattableString.Invariant($"{TenantPrefix}{tenant.Value}");
 

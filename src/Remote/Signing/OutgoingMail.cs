@@ -53,6 +53,13 @@ public sealed class OutgoingMail : IOutgoingMail
         init => _signer.Sealer = value;
     }
 
+    /// <inheritdoc cref="SigningDomains.FollowNotices"/>
+    internal OutgoingMail FollowNotices()
+    {
+        _domains.FollowNotices();
+        return this;
+    }
+
     Task IOutgoingMail.PrefetchAsync(string sender) => _domains.PrefetchAsync(sender);
 
     public async ValueTask<OutgoingText> PrepareAsync(

@@ -20,10 +20,27 @@ internal sealed class SigningDomains(
 {
     private const int DomainsMax = 10_000;
 
-    /// <summary>The cache lifetime. Activating or deactivating a key can take this long to have an effect.</summary>
+    /// <summary>Without <see cref="FollowNotices"/>, a change of keys can take this long to have an effect.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    private readonly BriefCache<string, SigningDomain?> _domains = new(DomainsMax, Lifetime, time);
+    private BriefCache<string, SigningDomain?> _domains = new(DomainsMax, Lifetime, time);
+
+    /// <summary>Keeps the keys until the directory announces a change. Call it before the first use.</summary>
+    public void FollowNotices()
+    {
+        _domains = new(DomainsMax, ChangeTopic.CacheLifetime, time);
+        directory.Noticed += name =>
+        {
+            if (ChangeTopic.IsTopic(name))
+            {
+                _domains.Clear();
+            }
+            else
+            {
+                _domains.Remove(DomainName.ToAscii(name));
+            }
+        };
+    }
 
     /// <summary>Returns the signing domain, or null if the message is not to be signed.</summary>
     /// <exception cref="StoreUnavailableException">The domain or its keys cannot be read now.</exception>

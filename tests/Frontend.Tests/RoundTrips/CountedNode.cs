@@ -105,11 +105,21 @@ public sealed partial class CountedNode : IAsyncLifetime
 
     public async Task AssertAtMostAsync(int budget, Func<Task> work)
     {
-        // The host's sending rules are read once after each change of limits, also by the timers of the queue.
-        await Service<SendingPolicy>().GetAsync(default);
-        RoundTrip[] trips = [.. (await _proxy!.RecordAsync(work)).Where(trip => !IsBackground(trip.Opening))];
+        var trips = await RecordAsync(work);
         Assert.True(trips.Length > 0 && trips.Length <= budget, $"{trips.Length} round trips:\n"
             + string.Join('\n', trips.Take(30).Select(trip => string.Concat(SubjectOf(trip).Take(200)))));
+    }
+
+    /// <summary>Does not count the planner's settings, which depend on the connections that are free.</summary>
+    public async Task AssertStatementsAsync(int budget, Func<Task> work)
+    {
+        string[] statements =
+        [
+            .. (await RecordAsync(work)).SelectMany(trip => trip.Statements)
+                .Where(sql => !sql.Contains("plan_cache_mode", StringComparison.Ordinal)),
+        ];
+        Assert.True(statements.Length <= budget, $"{statements.Length} statements:\n"
+            + string.Join('\n', statements.Select(sql => string.Concat(sql.TakeLast(200)))));
     }
 
     public async Task SendAsync(string message, params string[] recipients)
@@ -148,6 +158,13 @@ public sealed partial class CountedNode : IAsyncLifetime
         await client.ReadAsync("220 ");
         await client.AskAsync("EHLO client.test", "250 ");
         return client;
+    }
+
+    private async Task<RoundTrip[]> RecordAsync(Func<Task> work)
+    {
+        // The host's sending rules are read once after each change of limits, also by the timers of the queue.
+        await Service<SendingPolicy>().GetAsync(default);
+        return [.. (await _proxy!.RecordAsync(work)).Where(trip => !IsBackground(trip.Opening))];
     }
 
     private static async Task<string> AddUsersAsync(RunningNode node, string domain, int users)
