@@ -9,7 +9,7 @@ internal readonly record struct BodyScope(bool IsRelaxed, long? OctetsMax);
 /// <param name="Octets">The length of the whole canonicalized body, including any unsigned part.</param>
 internal readonly record struct BodyHash(byte[] Hash, long Octets);
 
-/// <summary>Computes all body hashes that a message's signatures need, in one pass with a 64 KiB buffer.</summary>
+/// <summary>Computes all body hashes that a message's signatures need, in one pass with a 128 KiB buffer.</summary>
 internal static class BodyHashes
 {
     private const int PieceOctets = 128 * 1024;

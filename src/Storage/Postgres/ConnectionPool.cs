@@ -13,6 +13,7 @@ namespace MailCluster.Storage.Postgres;
 internal sealed class ConnectionPool(DatabaseSource source, int size, int reserve = 1) : IDisposable
 {
     private static readonly TimeSpan s_refusalPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_slowRead = TimeSpan.FromSeconds(0.5);
     private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(5);
     private static readonly TimeProvider s_time = TimeProvider.System;
 
@@ -53,17 +54,17 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     {
         cancellationToken.ThrowIfCancellationRequested();
         var loan = await TakeAsync(isLookup, cancellationToken).ConfigureAwait(false);
-        if (loan.IsTuned == isLookup || (isLookup && !HasIdleUntuned()))
+        (loan.IsForLookup, loan.Used) = (isLookup, s_time.GetTimestamp());
+        if (isLookup || !loan.IsTuned)
         {
             return loan;
         }
 
         try
         {
-            _ = await Sql.RunAsync(
-                loan.Connection, isLookup ? LookupBatch.TuneSession : LookupBatch.ResetSession, CancellationToken.None)
+            _ = await Sql.RunAsync(loan.Connection, LookupBatch.ResetSession, CancellationToken.None)
                 .ConfigureAwait(false);
-            loan.IsTuned = isLookup;
+            loan.IsTuned = false;
             return loan;
         }
         catch
@@ -146,14 +147,11 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         return new(WaitAsync(request, cancellationToken));
     }
 
-    /// <summary>Tuning and resetting take a round trip each, so only a connection that is spare is tuned.</summary>
-    private bool HasIdleUntuned()
-    {
-        lock (_gate)
-        {
-            return _idle.Exists(static loan => !loan.IsTuned);
-        }
-    }
+    /// <summary>
+    /// A reset costs its caller a round trip. So only a spare connection is tuned, and none while the server is slow.
+    /// </summary>
+    private bool IsWorthTuning(Loan loan) => loan is { IsForLookup: true, IsTuned: false }
+        && s_time.GetElapsedTime(loan.Used) < s_slowRead && _idle.Exists(static other => !other.IsTuned);
 
     private async Task<Loan> WaitAsync(
         LinkedListNode<TaskCompletionSource<Loan>> request, CancellationToken cancellationToken)
@@ -299,6 +297,11 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
             {
                 Test(loan);
             }
+            else if (IsWorthTuning(loan))
+            {
+                loan.IsTuned = true;
+                KeepAfter(loan, LookupBatch.TuneSession);
+            }
             else
             {
                 loan.Used = s_time.GetTimestamp();
@@ -314,9 +317,11 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     }
 
     /// <summary>Keeps the connection if it answers, and ends any transaction that was left open.</summary>
-    private void Test(Loan loan) => _ = Task.Run(async () =>
+    private void Test(Loan loan) => KeepAfter(loan, "BEGIN; ROLLBACK");
+
+    private void KeepAfter(Loan loan, string sql) => _ = Task.Run(async () =>
     {
-        Task test = Sql.RunAsync(loan.Connection, "BEGIN; ROLLBACK", CancellationToken.None).AsTask();
+        Task test = Sql.RunAsync(loan.Connection, sql, CancellationToken.None).AsTask();
         await test.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         loan.HasFailed = false;
         Change(test.IsCompletedSuccessfully ? () => _idle.Add(loan) : () => Close(loan));
@@ -332,6 +337,8 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 
         /// <summary>True while the session has the planner settings of <see cref="LookupBatch"/>.</summary>
         public bool IsTuned { get; set; }
+
+        public bool IsForLookup { get; set; }
 
         public DatabaseSource Source { get; } = from;
 

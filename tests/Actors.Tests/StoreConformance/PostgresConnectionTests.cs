@@ -85,7 +85,7 @@ public sealed class PostgresConnectionTests : IDisposable
         using var pool = new ConnectionPool(source, 2, 2);
         await pool.RenewAsync(TimeSpan.MaxValue, Token);
 
-        Assert.Equal("off on", await BorrowBothAsync(true, true));
+        (await pool.RentAsync(isLookup: true, Token)).Dispose();
         Assert.Equal("on off", await BorrowBothAsync(false, true));
         Assert.Equal("on on", await BorrowBothAsync(false, false));
 
