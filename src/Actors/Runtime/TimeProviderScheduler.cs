@@ -48,8 +48,14 @@ public sealed class TimeProviderScheduler : SchedulerBase, IDisposable
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender,
-        ICancelable? cancelable) =>
-        Schedule(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
+        ICancelable? cancelable)
+    {
+        // The replicator exchanges the coordinator's whole state again and again, even if it has not changed.
+        var throttle = receiver is IActorRef { Path.Name: "replicator" } ? Throttle : null;
+        Schedule(initialDelay, interval, throttle?.Thin(Tell) ?? Tell, cancelable);
+
+        void Tell() => receiver.Tell(message, sender);
+    }
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable? cancelable) =>
         Schedule(delay, Timeout.InfiniteTimeSpan, action, cancelable);

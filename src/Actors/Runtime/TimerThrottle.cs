@@ -6,6 +6,8 @@ namespace MailCluster.Actors.Runtime;
 /// </summary>
 internal sealed class TimerThrottle : IDisposable
 {
+    private const int ThinnedRuns = 15;
+
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
     private readonly TimeSpan _interval;
@@ -54,6 +56,19 @@ internal sealed class TimerThrottle : IDisposable
             _held.Add(run);
             return true;
         }
+    }
+
+    /// <summary>Wraps an expensive action of a timer, so that most runs are skipped while the throttle is on.</summary>
+    public Action Thin(Action action)
+    {
+        var runs = 0L;
+        return () =>
+        {
+            if (!IsOn || ++runs % ThinnedRuns == 0)
+            {
+                action();
+            }
+        };
     }
 
     public void Dispose() => _timer.Dispose();

@@ -61,6 +61,22 @@ public sealed class StableClusterTests
         }
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 30)]
+    public void A_thinned_action_is_skipped_only_while_the_throttle_is_on(bool isOn, int expected)
+    {
+        using var throttle = new TimerThrottle(new SeededScheduler(1).Time, TimeSpan.FromSeconds(2)) { IsOn = isOn };
+        var runs = 0;
+        var thinned = throttle.Thin(() => runs++);
+        for (var tick = 0; tick < 30; tick++)
+        {
+            thinned();
+        }
+
+        Assert.Equal(expected, runs);
+    }
+
     [Fact]
     public void A_stable_cluster_polls_seldom_and_still_takes_over_within_the_lease_and_a_short_poll()
     {
