@@ -14,7 +14,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 {
     private static readonly TimeSpan s_refusalPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_slowRead = TimeSpan.FromSeconds(0.5);
-    private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_idleMax = TimeSpan.FromSeconds(30);
     private static readonly TimeProvider s_time = TimeProvider.System;
 
     private readonly Lock _gate = new();
