@@ -131,8 +131,9 @@ class Day:
     def verify(self) -> None:
         self.figures |= {MEMORY: max(self.memory)} | self.idle | self.warm | {REPEATED: self.clients.repeats}
         self.figures["Messages acknowledged", "count"] = len(self.clients.delivered) + len(self.clients.submitted)
-        self.figures[WRONG], self.figures[FAILED] = self.clients.wrong_messages(), len(self.clients.failures)
-        for failure in self.clients.failures[:5]:
+        wrong = self.clients.wrong_messages()
+        self.figures[WRONG], self.figures[FAILED] = len(wrong), len(self.clients.failures)
+        for failure in wrong[:20] + self.clients.failures[:5]:
             self.say(failure)
 
 

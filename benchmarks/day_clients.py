@@ -230,9 +230,9 @@ class Clients:
                 return
             time.sleep(0.5)
 
-    def wrong_messages(self) -> int:
-        """Counts the acknowledged messages that are missing, doubled, unchecked (inbound) or unsigned (relayed)."""
-        found: dict[int, list[int]] = {}
+    def wrong_messages(self) -> list[str]:
+        """Lists the acknowledged messages that are missing, doubled, unchecked (inbound) or unsigned (relayed)."""
+        found: dict[int, list[bytes]] = {}
 
         def read(user: int) -> None:
             with self.imap(user, 0) as client:
@@ -240,11 +240,16 @@ class Clients:
                 parts = checked(client.uid(
                     "FETCH", f"{STORED_MESSAGES + 1}:*",
                     "(BODY.PEEK[HEADER.FIELDS (X-Number Authentication-Results)])"))
-            headers = [part[1] for part in parts if isinstance(part, tuple)]
-            found[user] = [int(number) for header in headers for number in NUMBER.findall(header)
-                           if all(check + b"=pass" in header for check in (b"spf", b"dkim", b"dmarc"))]
+            found[user] = [part[1] for part in parts if isinstance(part, tuple)]
 
         self.prepare(read, {user for user, _ in self.delivered})
         relayed = collections.Counter(self.outside.relayed_numbers())
-        return (sum(found[user].count(number) != 1 for user, number in self.delivered)
-                + sum(relayed[each] != 1 for each in self.submitted))
+        wrong = [f"message {number} was relayed {relayed[number]} times with a valid signature"
+                 for number in self.submitted if relayed[number] != 1]
+        for user, number in self.delivered:
+            copies = [header for header in found[user] if b"%d" % number in NUMBER.findall(header)]
+            if len(copies) != 1:
+                wrong.append(f"message {number} is {len(copies)} times in the INBOX of {address(user)}")
+            elif not all(check + b"=pass" in copies[0] for check in (b"spf", b"dkim", b"dmarc")):
+                wrong.append(f"message {number} was delivered, but did not pass every check: {copies[0]!r}")
+        return wrong
