@@ -1,10 +1,12 @@
 """MailCluster nodes in the private network, with the configuration that "mailcluster init" writes."""
+import collections
 import contextlib
 import json
 import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.error
@@ -118,6 +120,17 @@ class Cluster:
         node.start(*arguments)
         return node
 
+    def warnings(self) -> list[str]:
+        """Summarizes the warnings and errors of all logs, with a line for each event."""
+        events = collections.defaultdict(list)
+        for node in self.nodes:
+            for line in node.log.read_text().splitlines():
+                with contextlib.suppress(json.JSONDecodeError):  # a killed node can leave half a line
+                    if (entry := json.loads(line))["level"] != "info":
+                        events[entry.get("event")].append((entry["time"][11:19], entry["message"]))
+        return [f"Event {event}, {len(found)} times from {min(found)[0]} to {max(found)[0]}: {min(found)[1]}"
+                for event, found in events.items()]
+
 
 @contextlib.contextmanager
 def cluster(program: str, settings: dict[str, str]) -> Iterator[Cluster]:
@@ -129,3 +142,4 @@ def cluster(program: str, settings: dict[str, str]) -> Iterator[Cluster]:
         finally:
             for node in created.nodes:
                 node.kill()
+            print(*created.warnings(), sep="\n", file=sys.stderr)
