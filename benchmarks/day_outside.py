@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 import mailmix
 from day_users import USER_NETWORK
 from rig.nodes import HOST, new_certificate
-from rig.system import CLIENT_NETWORK, REMOTE_NETWORK, isolate, run, running, wait_for_port
+from rig.system import CLIENT_NETWORK, CLIENT_OPENSSL_CONF, REMOTE_NETWORK, isolate, run, running, wait_for_port
 
 # These Debian packages have no type annotations.
 dkim: Any = importlib.import_module("dkim")
@@ -33,9 +33,8 @@ class Message(NamedTuple):
 
 def enter_private_network() -> None:
     """Restarts the script with the clients' TLS settings, and then isolates it."""
-    client_tls = str(Path(__file__).resolve().with_name("day_openssl.cnf"))
-    if os.environ.get("OPENSSL_CONF") != client_tls:
-        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "OPENSSL_CONF": client_tls})
+    if os.environ.get("OPENSSL_CONF") != CLIENT_OPENSSL_CONF:
+        os.execve(sys.executable, [sys.executable, *sys.argv], {**os.environ, "OPENSSL_CONF": CLIENT_OPENSSL_CONF})
     ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # makes OpenSSL read the file, which the servers must not inherit
     del os.environ["OPENSSL_CONF"]
     isolate()

@@ -29,8 +29,7 @@ def wait_for_sessions(bed: Testbed, load: Generator, logins: int, seconds_max: f
         if not missing and total(load.seconds, "done", "push") >= logins:
             break
         if len(load.seconds) % 5 == 0:
-            report.progress(f"{missing} sessions are missing; {total(load.seconds, 'done', 'inbound')} messages were "
-                            f"accepted and {total(load.seconds, 'failed', 'inbound')} deferred; {peak:.0f} MiB")
+            report.progress(f"{missing} sessions are missing; {peak:.0f} MiB")
     return peak
 
 
@@ -53,33 +52,39 @@ def measure(bed: Testbed, sessions: int, seconds_max: float, result: report.Repo
     victim, *survivors = bed.grow(NODES)  # the oldest node also runs the shard coordinator
     scenario = shipped("storm")
     scenario |= {"duration": "24h", "users": bed.add_users("storm", sessions // SESSIONS_PER_USER)}
-    scenario["clients"][0]["count"] = sessions
+    push, inbound = scenario["clients"]
     empty = Meter(bed.cluster.pids).resident_mib()
-    with generator(bed.nodes, scenario) as load:
+    # A generator has one thread, so the senders would otherwise wait for the handshakes of the other clients.
+    with (generator(bed.nodes, scenario | {"clients": [push | {"count": sessions}]}) as load,
+          generator(bed.nodes, scenario | {"clients": [inbound]}) as senders):
         wait_for_sessions(bed, load, sessions, seconds_max)
         load.advance_to(load.seconds[-1]["at"] + CALM_SECONDS)
         full = Meter(bed.cluster.pids).resident_mib()
         held = [round(node.metric("mailcluster_edge_connections", "imap")) for node in bed.nodes]
         load.advance()
-        killed_at, logins = len(load.seconds), total(load.seconds, "done", "push")
+        senders.advance()
+        killed_at, mail_from, logins = len(load.seconds), len(senders.seconds), total(load.seconds, "done", "push")
         result.require(logins >= sessions, f"only {logins} sessions began")
         victim.kill()
         report.progress(f"the first node was killed; the nodes had {held} sessions and {full:.0f} MiB")
         peak = wait_for_sessions(bed, load, logins + held[0], seconds_max)
         storm = load.seconds[killed_at:]
         load.advance_to(storm[-1]["at"] + CALM_SECONDS)
+        senders.advance()
+        mail = senders.seconds[mail_from:]
+        senders.process.terminate()
+        senders.finish()
         lost, missing = lost_leases(survivors), total(storm[-1:], "open", "push")
         load.process.terminate()
-        retries = sum(reason["count"] for reason in load.finish()["reasons"]
-                      if reason["client"] == "push" and reason["stage"] != "IDLE")
-        is_clean, findings = load.check(survivors[0])
+        retries = sum(reason["count"] for reason in load.finish()["reasons"] if reason["stage"] != "IDLE")
+        is_clean, findings = senders.check(survivors[0])
     result.require(not missing, f"{missing} sessions did not come back")
     result.require(not lost, f"{lost} other nodes lost their lease")
     result.require(is_clean, f"missing or wrong messages: {findings}")
     return {"Sessions in IDLE": f"{sum(held):,}", "Sessions that ended": f"{total(storm, 'arrived', 'push'):,}",
             "Time until all were back": f"{missing:,} were not" if missing
             else f"{longest_seconds(storm, 'push'):.1f} s",
-            "Attempts that clients had to repeat": f"{retries:,}", **mail_rows(storm, result),
+            "Attempts that clients had to repeat": f"{retries:,}", **mail_rows(mail, result),
             "Other nodes that lost their lease": str(lost), "Acknowledged messages that are missing or wrong": findings,
             "Resident memory per node, before the first client": f"{empty / NODES:,.0f} MiB",
             "The same with all sessions": f"{full / NODES:,.0f} MiB",

@@ -1,6 +1,7 @@
 """Runs "mailcluster load" against the nodes of a testbed, and reads its output."""
 import contextlib
 import json
+import os
 import re
 import subprocess
 import tempfile
@@ -11,6 +12,7 @@ from typing import Any
 
 from rig.nodes import HTTP_PORT, Node
 from rig.report import progress
+from rig.system import CLIENT_OPENSSL_CONF
 from rig.testbed import FIRST_SOURCE
 
 # There is no "admin", because reading /metrics each second would be a load of its own.
@@ -38,6 +40,7 @@ def total(lines: Sequence[Json], field: str, client: str | None = None) -> int:
 class Generator:
     def __init__(self, nodes: Sequence[Node], scenario: Json) -> None:
         folder = Path(tempfile.mkdtemp(dir=nodes[0].cluster.state))
+        self.environment = os.environ | {"OPENSSL_CONF": CLIENT_OPENSSL_CONF}
         self.command = [nodes[0].cluster.program, "load", "--json"]
         self.ledger, self.output, self.position = folder / "ledger", folder / "output", 0
         (folder / "scenario").write_text(json.dumps(scenario | {"check": False, "targets": [
@@ -46,7 +49,7 @@ class Generator:
         with self.output.open("w") as output:
             self.process = subprocess.Popen(
                 [*self.command, folder / "scenario", "--ledger", self.ledger, "--source-first", FIRST_SOURCE],
-                stdout=output)
+                stdout=output, env=self.environment)
         self.seconds: list[Json] = []
         self.end: Json = {}
 
@@ -91,7 +94,7 @@ class Generator:
         """Compares the mailboxes with the ledger. Returns whether they match, and a summary."""
         result = subprocess.run(
             [*self.command, "--check", self.ledger, "--pop3s", f"127.0.0.1:{node.port(PORTS['pop3s'])}"],
-            capture_output=True, text=True)
+            capture_output=True, text=True, env=self.environment)
         progress((result.stdout + result.stderr).strip())
         if not result.stdout:
             return False, "the check failed"

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 CLIENT_NETWORK, REMOTE_NETWORK = "203.0.113", "198.51.100"
+CLIENT_OPENSSL_CONF = str(Path(__file__).resolve().with_name("client_openssl.cnf"))
 CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
 
 
