@@ -349,6 +349,14 @@ internal static class Composition
                 LogsMessages = provider.GetRequiredService<Reloadable<LogOptions>>().Value.LogsMessages,
             });
 
+    private static OverloadGate NewOverloadGate(IServiceProvider provider) => new(
+        provider.GetRequiredService<BackPressureOptions>(), provider.GetRequiredService<EdgeMetrics>(),
+        provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<OverloadGate>>())
+    {
+        WaitForReads = provider.GetRequiredService<IMailStore>() is PostgresMailStore shared
+            ? shared.WaitForQueuedReadsAsync : static () => Task.CompletedTask,
+    };
+
     private static void AddEdge(IServiceCollection services, MailClusterOptions options)
     {
         var disk = new DriveInfo(options.Node.DataDirectory);
@@ -361,7 +369,7 @@ internal static class Composition
         {
             ReleaseWhileShort = () => ProcessHeaps.ReleaseNearLimit(lease),
         });
-        services.AddSingleton(options.BackPressure).AddSingleton<OverloadGate>().AddSingleton<ConnectionAdmission>();
+        services.AddSingleton(options.BackPressure).AddSingleton(NewOverloadGate).AddSingleton<ConnectionAdmission>();
         services.AddSingleton<NodeStatus>().AddSingleton<IdleClock>().AddSingleton<QuietCollection>()
             .AddSingleton<EdgeMetrics>();
         services.AddSingleton(provider => new CertificateCache(

@@ -141,7 +141,7 @@ public sealed record BackPressureOptions(
             + "container, its parent control groups and the machine. New mail is also refused whenever all processes "
             + "together use 94% of any of those limits."),
         reader.Duration("MaxTurnDelay", 10 * Second, TimeSpan.Zero, 60 * Second,
-            "The threshold for CPU overload. A busy node queues new connections, and users go first. If a listener's "
+            "The threshold for overload. A busy node queues new connections, and users go first. If a listener's "
             + "connections wait longer than this and its queue keeps growing, it rejects those that have waited for a "
             + "second, until it keeps up again. SMTP clients get 421 4.3.2. A burst may wait five times as long. Open "
             + "sessions continue. 0 disables the queue and the check."),

@@ -28,6 +28,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     private bool _isRefused;
     private bool _isPausing;
     private bool _isDisposed;
+    private long _lastLent;
 
     /// <summary>The time since which callers have been waiting without a break, or of the last growth.</summary>
     private long _shortSince;
@@ -72,6 +73,24 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
             loan.HasFailed = true;
             loan.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>
+    /// Waits until the callers that are queued now have been served, if there is at least one for each connection.
+    /// </summary>
+    /// <param name="stall">Nobody waits for a pool that has lent no connection for this long.</param>
+    public async Task WaitForQueueAsync(TimeSpan stall)
+    {
+        Task last;
+        lock (_gate)
+        {
+            last = _waiting.Count < size ? Task.CompletedTask : _waiting.Last!.Value.Task;
+        }
+
+        while (!last.IsCompleted && s_time.GetElapsedTime(Volatile.Read(ref _lastLent)) < stall)
+        {
+            await last.WaitAsync(stall, s_time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -226,6 +245,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     {
         var loan = _idle[at];
         _idle.RemoveAt(at);
+        _lastLent = s_time.GetTimestamp();
         return loan;
     }
 

@@ -19,6 +19,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 {
     private static readonly TimeSpan CountInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>A database that finishes no read for this long is paused, which is not overload.</summary>
+    private static readonly TimeSpan ReadStall = TimeSpan.FromSeconds(1);
+
     private readonly PostgresDatabase _database;
     private readonly PostgresStoreOptions _options;
     private readonly SemaphoreSlim _taking = new(1, 1);
@@ -217,6 +220,9 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             _taking.Release();
         }
     }
+
+    /// <summary>Waits as long as a new read would wait for a connection. It never fails.</summary>
+    internal Task WaitForQueuedReadsAsync() => _pool!.Connections.WaitForQueueAsync(ReadStall);
 
     private void CreateSources(NodePeer node)
     {

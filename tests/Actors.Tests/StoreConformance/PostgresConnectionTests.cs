@@ -115,6 +115,28 @@ public sealed class PostgresConnectionTests : IDisposable
     }
 
     [Fact]
+    public async Task Waiting_for_the_queue_ends_when_the_earlier_callers_are_served_or_the_pool_stalls()
+    {
+        await using var source = (await OpenAsync(await _engine.ConnectionAsync()))
+            .CreateSource("test", settings => settings.Pooling = false);
+        using var pool = new ConnectionPool(source, 1);
+        var held = await pool.RentAsync(Token);
+        Assert.True(pool.WaitForQueueAsync(TimeSpan.FromHours(1)).IsCompleted);
+
+        var earlier = pool.RentAsync(Token).AsTask();
+        var turn = pool.WaitForQueueAsync(TimeSpan.FromHours(1));
+        var later = pool.RentAsync(Token).AsTask();
+        await pool.WaitForQueueAsync(stall: TimeSpan.FromMilliseconds(50));
+        Assert.False(turn.IsCompleted);
+
+        held.Dispose();
+        await turn;
+        Assert.False(later.IsCompleted);
+        (await earlier).Dispose();
+        (await later).Dispose();
+    }
+
+    [Fact]
     public async Task A_failed_transaction_does_not_reach_the_next_borrower()
     {
         await using var store = await _engine.OpenPostgresAsync(TimeProvider.System);

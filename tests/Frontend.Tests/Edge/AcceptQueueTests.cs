@@ -25,6 +25,7 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     private readonly Queue<IThreadPoolWorkItem> _turns = new();
     private readonly List<Socket> _clients = [];
     private OverloadGate _gate;
+    private Task _reads = Task.CompletedTask;
 
     public AcceptQueueTests() => _gate = NewGate(TimeSpan.FromMilliseconds(50));
 
@@ -134,9 +135,34 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         Assert.Equal(3, await CountAsync(listener, 3));
     }
 
+    [Fact]
+    public async Task Connections_wait_until_the_queued_reads_are_served()
+    {
+        _gate.Dispose();
+        _gate = NewGate(TimeSpan.FromSeconds(10));
+        await using var listener = Listen(isGateway: false);
+        var served = new TaskCompletionSource();
+        _reads = served.Task;
+        _gate.NoteAccept(TimeSpan.Zero);
+        _time.Advance(Late);
+        await ConnectAsync(listener, 3);
+
+        _time.Advance(TimeSpan.FromSeconds(8));
+        Assert.Empty(_turns);
+        Assert.Equal(3, _gate.Waiting);
+
+        // On a pool thread, the gate continues before SetResult returns.
+        await Task.Run(served.SetResult, Cancel);
+        _turns.Dequeue().Execute();
+        Assert.Equal(3, await CountAsync(listener, 3));
+    }
+
     private OverloadGate NewGate(TimeSpan maxTurnDelay) => new(
         new BackPressureOptions(0, null, maxTurnDelay), new EdgeMetrics(_services.GetRequiredService<IMeterFactory>()),
-        _time, NullLogger<OverloadGate>.Instance, _turns.Enqueue);
+        _time, NullLogger<OverloadGate>.Instance, _turns.Enqueue)
+    {
+        WaitForReads = () => _reads,
+    };
 
     /// <summary>Simulates overload: the next admission round is scheduled but does not run in time.</summary>
     private void BeLate()

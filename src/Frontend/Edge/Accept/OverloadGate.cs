@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Edge.Accept;
 /// <summary>Why a new connection is shed.</summary>
 internal enum ShedReason
 {
-    /// <summary>Connections wait too long to be served, because the CPU is overloaded.</summary>
+    /// <summary>Connections wait too long to be served, because the CPU or the database is overloaded.</summary>
     Turn,
 
     /// <summary>Messages wait too long to be committed, because the store is slow.</summary>
@@ -58,6 +58,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private long _quietUntil;
     private long _backlogWait;
     private long _probeSent;
+    private long _probeLostAt = long.MaxValue;
     private long _lastTurn;
     private int _probes;
 
@@ -87,6 +88,12 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
             _commits = new((long)commit, Interval: 1_000, Samples: 8, Memory: 2_000);
         }
     }
+
+    /// <summary>
+    /// Waits for the reads that are queued for the database. A probe does that first, as a session would. Otherwise a
+    /// node with spare CPU would admit more clients than its database can serve, and all of them would time out.
+    /// </summary>
+    public Func<Task> WaitForReads { get; init; } = static () => Task.CompletedTask;
 
     /// <summary>Describes which clients are being rejected and why, for /health/ready. Null if none are.</summary>
     public string? Reason
@@ -186,6 +193,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     {
         var turn = Now - Volatile.Read(ref _probeSent);
         Volatile.Write(ref _lastTurn, turn);
+        Volatile.Write(ref _probeLostAt, long.MaxValue);
         Volatile.Write(ref _probes, 0);
         _metrics.Waited(TimeSpan.FromMilliseconds(Volatile.Read(ref _backlogWait) + LongestWait() + turn));
         RejectLate();
@@ -268,14 +276,20 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
         if (Interlocked.CompareExchange(ref _probes, 1, 0) == 0)
         {
             Volatile.Write(ref _probeSent, Now);
-            _send!(this);
+            _ = SendProbeAsync();
         }
+    }
+
+    private async Task SendProbeAsync()
+    {
+        await WaitForReads().ConfigureAwait(false);
+        Volatile.Write(ref _probeLostAt, Now + (long)ProbeLostAfter.TotalMilliseconds);
+        _send!(this);
     }
 
     private void GiveUpLost()
     {
-        if (Volatile.Read(ref _probes) != 0
-            && Now - Volatile.Read(ref _probeSent) > (long)ProbeLostAfter.TotalMilliseconds)
+        if (Now > Volatile.Read(ref _probeLostAt))
         {
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
