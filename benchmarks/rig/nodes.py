@@ -124,8 +124,8 @@ class Cluster:
         """Summarizes the warnings and errors of all logs, with a line for each event."""
         events = collections.defaultdict(list)
         for node in self.nodes:
-            for line in node.log.read_text().splitlines():
-                with contextlib.suppress(json.JSONDecodeError):  # a killed node can leave half a line
+            for line in node.log.read_text(errors="replace").splitlines():
+                with contextlib.suppress(json.JSONDecodeError):  # the last line can be incomplete
                     if (entry := json.loads(line))["level"] != "info":
                         events[entry.get("event")].append((entry["time"][11:19], entry["message"]))
         return [f"Event {event}, {len(found)} times from {min(found)[0]} to {max(found)[0]}: {min(found)[1]}"
@@ -140,6 +140,7 @@ def cluster(program: str, settings: dict[str, str]) -> Iterator[Cluster]:
         try:
             yield created
         finally:
+            with contextlib.suppress(OSError):
+                print(*created.warnings(), sep="\n", file=sys.stderr)
             for node in created.nodes:
                 node.kill()
-            print(*created.warnings(), sep="\n", file=sys.stderr)
