@@ -15,6 +15,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private const string QuestionsChannel = "mailcluster_questions";
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
+    private static readonly TimeProvider s_time = TimeProvider.System;
 
     private DatabaseSource _source;
     private readonly string _self;
@@ -26,6 +27,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
     private bool _hasListened;
+    private long _beatStarted;
 
     /// <summary>The sender in this node's notices. The node has raised those with this name itself.</summary>
     private volatile string _sender;
@@ -129,7 +131,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
                 PostgresErrors.IsOfDatabase(thrown) || thrown is OperationCanceledException)
             {
                 // A single broken connection is retried first. A timeout marks the database unavailable at once.
-                if (wasListening && thrown is not NpgsqlException { InnerException: TimeoutException })
+                if (wasListening && !IsSilence(thrown))
                 {
                     wasListening = false;
                     continue;
@@ -155,11 +157,24 @@ internal sealed class ChangeFeed : IAsyncDisposable
     {
         while (true)
         {
-            _ = await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false);
+            // If a notification arrives just as a wait expires, Npgsql's timer can still fire, and ends the next read.
+            // That is harmless for another wait, but would break a query and its connection.
+            var since = s_time.GetTimestamp();
+            if (await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false)
+                && s_time.GetElapsedTime(since) > Heartbeat * 0.95)
+            {
+                _ = await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false);
+            }
+
+            _beatStarted = s_time.GetTimestamp();
             await _beat(connection, _stop.Token).ConfigureAwait(false);
             _availability.Works(this);
         }
     }
+
+    /// <summary>A timeout that comes far too early is the late timer of the wait before the query.</summary>
+    private bool IsSilence(Exception thrown) => thrown is NpgsqlException { InnerException: TimeoutException }
+        && s_time.GetElapsedTime(_beatStarted) > _options.Silence / 2;
 
     private void Listening()
     {

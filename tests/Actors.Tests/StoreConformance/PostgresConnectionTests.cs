@@ -4,6 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Postgres.Cluster;
 using MailCluster.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Xunit;
 
@@ -134,6 +135,29 @@ public sealed class PostgresConnectionTests : IDisposable
         Assert.False(later.IsCompleted);
         (await earlier).Dispose();
         (await later).Dispose();
+    }
+
+    [Fact]
+    public async Task A_health_check_that_times_out_at_once_does_not_make_the_database_unavailable()
+    {
+        await using var source = (await OpenAsync(await _engine.ConnectionAsync()))
+            .CreateSource("test", settings => settings.Pooling = false);
+        var availability = new Availability(TimeProvider.System, NullLogger.Instance);
+        var wasUnreachable = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var checks = 0;
+        await using var feed = new ChangeFeed(
+            source, "test", availability, new() { Silence = TimeSpan.FromMinutes(1) },
+            (_, _) => ++checks switch
+            {
+                1 => Task.CompletedTask,
+                2 => Task.FromException(new NpgsqlException("The timer fired.", new TimeoutException())),
+                _ => Task.FromResult(wasUnreachable.TrySetResult(availability.IsUnreachable)),
+            },
+            NullLogger.Instance);
+
+        await feed.StartAsync();
+
+        Assert.False(await wasUnreachable.Task);
     }
 
     [Fact]
