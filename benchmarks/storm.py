@@ -37,15 +37,16 @@ def longest_seconds(seconds: list[Json], client: str) -> float:
     return max(total([second], "max", client) for second in seconds) / 1000
 
 
-def mail_rows(storm: list[Json], result: report.Report) -> dict[str, str]:
-    accepted, deferred = total(storm, "done", "inbound"), total(storm, "failed", "inbound")
+def mail_rows(storm: list[Json], calm: list[Json], result: report.Report) -> dict[str, str]:
+    """A sender that began during the storm can still fail or finish in the calm seconds after it."""
+    accepted, deferred = total(storm, "done", "inbound"), total(storm + calm, "failed", "inbound")
     result.require(accepted > 0, "no mail was accepted during the storm")
     result.budget(accepted >= SERVED_SHARE_MIN * (accepted + deferred), f"{deferred} senders were deferred")
     times = [second["at"] for second in storm if second in (storm[0], storm[-1]) or total([second], "done", "inbound")]
     gap = max((later - earlier for earlier, later in itertools.pairwise(times)), default=0)
     return {"Messages accepted meanwhile": f"{accepted:,}", "Senders deferred meanwhile": f"{deferred:,}",
             "Longest time between two accepted messages": f"{gap:.0f} s",
-            "Longest wait of an accepted sender": f"{longest_seconds(storm, 'inbound'):.1f} s"}
+            "Longest wait of an accepted sender": f"{longest_seconds(storm + calm, 'inbound'):.1f} s"}
 
 
 def measure(bed: Testbed, sessions: int, seconds_max: float, result: report.Report) -> dict[str, str]:
@@ -68,12 +69,12 @@ def measure(bed: Testbed, sessions: int, seconds_max: float, result: report.Repo
         victim.kill()
         report.progress(f"the first node was killed; the nodes had {held} sessions and {full:.0f} MiB")
         peak = wait_for_sessions(bed, load, logins + held[0], seconds_max)
-        storm = load.seconds[killed_at:]
-        load.advance_to(storm[-1]["at"] + CALM_SECONDS)
         senders.advance()
-        mail = senders.seconds[mail_from:]
+        storm, mail = load.seconds[killed_at:], senders.seconds[mail_from:]
+        load.advance_to(storm[-1]["at"] + CALM_SECONDS)
         senders.process.terminate()
         senders.finish()
+        calm = senders.seconds[mail_from + len(mail):]
         lost, missing = lost_leases(survivors), total(storm[-1:], "open", "push")
         load.process.terminate()
         retries = sum(reason["count"] for reason in load.finish()["reasons"] if reason["stage"] != "IDLE")
@@ -84,7 +85,7 @@ def measure(bed: Testbed, sessions: int, seconds_max: float, result: report.Repo
     return {"Sessions in IDLE": f"{sum(held):,}", "Sessions that ended": f"{total(storm, 'arrived', 'push'):,}",
             "Time until all were back": f"{missing:,} were not" if missing
             else f"{longest_seconds(storm, 'push'):.1f} s",
-            "Attempts that clients had to repeat": f"{retries:,}", **mail_rows(mail, result),
+            "Attempts that clients had to repeat": f"{retries:,}", **mail_rows(mail, calm, result),
             "Other nodes that lost their lease": str(lost), "Acknowledged messages that are missing or wrong": findings,
             "Resident memory per node, before the first client": f"{empty / NODES:,.0f} MiB",
             "The same with all sessions": f"{full / NODES:,.0f} MiB",

@@ -140,7 +140,8 @@ def cluster(program: str, settings: dict[str, str]) -> Iterator[Cluster]:
         try:
             yield created
         finally:
-            with contextlib.suppress(OSError):
+            try:
                 print(*created.warnings(), sep="\n", file=sys.stderr)
-            for node in created.nodes:
-                node.kill()
+            finally:
+                for node in created.nodes:
+                    node.kill()
