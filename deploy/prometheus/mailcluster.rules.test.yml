@@ -137,7 +137,7 @@ tests:
           - exp_labels: { severity: warning, instance: "node2:8080" }
             exp_annotations:
               summary: "node2:8080 is overloaded and is rejecting new connections"
-              description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes, or let the autoscaler do so.
+              description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes if their CPUs are busy, and otherwise check PostgreSQL.
   - name: shards have no owner, and lease renewals fail
     interval: 15s
     input_series:

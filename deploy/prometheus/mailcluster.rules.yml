@@ -135,7 +135,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is overloaded and is rejecting new connections"
-          description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes, or let the autoscaler do so.
+          description: Existing connections are still served. The labels of mailcluster_edge_connections_shed_total show which clients are rejected and why. Add nodes if their CPUs are busy, and otherwise check PostgreSQL.
       - alert: MailClusterDescriptorsShort
         expr: process_open_fds{job="mailcluster"} / process_max_fds{job="mailcluster"} > 0.8
         for: 5m

@@ -80,7 +80,7 @@ internal sealed class EdgeMetrics
         _shed = meter.CreateCounter<long>(
             "mailcluster.edge.connections.shed", "{connection}",
             "Connections rejected because of overload, by protocol, who (stranger: on a gateway listener; user: on any "
-            + "other) and why (turn: CPU overload; commit: slow store).")
+            + "other) and why (turn: CPU or database overload; commit: slow store).")
             .WithSeries(("protocol", Protocols), ("who", Origins), ("why", ["turn", "commit"]));
         _waited = meter.CreateHistogram(
             "mailcluster.edge.turn.delay", "s",

@@ -122,7 +122,7 @@ public sealed record TlsOptions(
 
 /// <summary>The thresholds at which a node rejects new mail or new connections.</summary>
 /// <param name="MaxProcessMemory">Null means 85% of the container's or machine's memory limit.</param>
-/// <param name="MaxTurnDelay">The CPU overload threshold. With zero, connections are never queued or rejected.</param>
+/// <param name="MaxTurnDelay">The overload threshold. With zero, connections are never queued or rejected.</param>
 /// <param name="MaxCommitDelay">The threshold for a slow store; zero disables the check.</param>
 public sealed record BackPressureOptions(
     long MinFreeDisk, long? MaxProcessMemory, TimeSpan MaxTurnDelay = default, TimeSpan MaxCommitDelay = default)

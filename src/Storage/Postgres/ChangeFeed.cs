@@ -130,8 +130,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
             catch (Exception thrown) when (
                 PostgresErrors.IsOfDatabase(thrown) || thrown is OperationCanceledException)
             {
-                // A single broken connection is retried first. A timeout marks the database unavailable at once.
-                if (wasListening && !IsSilence(thrown))
+                // A single broken connection is retried first. A query timeout marks the database unavailable at once.
+                if (wasListening && !IsQueryTimeout(thrown))
                 {
                     wasListening = false;
                     continue;
@@ -172,8 +172,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
         }
     }
 
-    /// <summary>A timeout that comes far too early is the late timer of the wait before the query.</summary>
-    private bool IsSilence(Exception thrown) => thrown is NpgsqlException { InnerException: TimeoutException }
+    /// <summary>True if the query has used up its time. A much earlier timeout is that of the wait before it.</summary>
+    private bool IsQueryTimeout(Exception thrown) => thrown is NpgsqlException { InnerException: TimeoutException }
         && s_time.GetElapsedTime(_beatStarted) > _options.Silence / 2;
 
     private void Listening()

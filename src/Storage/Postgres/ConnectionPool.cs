@@ -79,19 +79,17 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     /// <summary>
     /// Waits until the callers that are queued now have been served, if there is at least one for each connection.
     /// </summary>
-    /// <param name="stall">Nobody waits for a pool that has lent no connection for this long.</param>
+    /// <param name="stall">The longest wait. There is none if no connection has been lent for that long.</param>
     public async Task WaitForQueueAsync(TimeSpan stall)
     {
         Task last;
         lock (_gate)
         {
-            last = _waiting.Count < size ? Task.CompletedTask : _waiting.Last!.Value.Task;
+            last = _waiting.Count < size || s_time.GetElapsedTime(_lastLent) > stall
+                ? Task.CompletedTask : _waiting.Last!.Value.Task;
         }
 
-        while (!last.IsCompleted && s_time.GetElapsedTime(Volatile.Read(ref _lastLent)) < stall)
-        {
-            await last.WaitAsync(stall, s_time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        await last.WaitAsync(stall, s_time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Finds the idle connections that have broken, before a caller gets one of them.</summary>

@@ -221,7 +221,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         }
     }
 
-    /// <summary>Waits as long as a new read would wait for a connection. It never fails.</summary>
+    /// <summary>Waits as long as a new read would wait for a connection, but at most a second.</summary>
     internal Task WaitForQueuedReadsAsync() => _pool!.Connections.WaitForQueueAsync(ReadStall);
 
     private void CreateSources(NodePeer node)

@@ -138,8 +138,6 @@ public sealed class AcceptQueueTests : IAsyncDisposable
     [Fact]
     public async Task Connections_wait_until_the_queued_reads_are_served()
     {
-        _gate.Dispose();
-        _gate = NewGate(TimeSpan.FromSeconds(10));
         await using var listener = Listen(isGateway: false);
         var served = new TaskCompletionSource();
         _reads = served.Task;
@@ -147,7 +145,6 @@ public sealed class AcceptQueueTests : IAsyncDisposable
         _time.Advance(Late);
         await ConnectAsync(listener, 3);
 
-        _time.Advance(TimeSpan.FromSeconds(8));
         Assert.Empty(_turns);
         Assert.Equal(3, _gate.Waiting);
 

@@ -58,7 +58,6 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private long _quietUntil;
     private long _backlogWait;
     private long _probeSent;
-    private long _probeLostAt = long.MaxValue;
     private long _lastTurn;
     private int _probes;
 
@@ -193,7 +192,6 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     {
         var turn = Now - Volatile.Read(ref _probeSent);
         Volatile.Write(ref _lastTurn, turn);
-        Volatile.Write(ref _probeLostAt, long.MaxValue);
         Volatile.Write(ref _probes, 0);
         _metrics.Waited(TimeSpan.FromMilliseconds(Volatile.Read(ref _backlogWait) + LongestWait() + turn));
         RejectLate();
@@ -283,13 +281,13 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     private async Task SendProbeAsync()
     {
         await WaitForReads().ConfigureAwait(false);
-        Volatile.Write(ref _probeLostAt, Now + (long)ProbeLostAfter.TotalMilliseconds);
         _send!(this);
     }
 
     private void GiveUpLost()
     {
-        if (Now > Volatile.Read(ref _probeLostAt))
+        if (Volatile.Read(ref _probes) != 0
+            && Now - Volatile.Read(ref _probeSent) > (long)ProbeLostAfter.TotalMilliseconds)
         {
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
