@@ -69,7 +69,8 @@ internal sealed class ClusterSystem : IClusterSystem
             await Task.Run(() => new ClusterSystem(dependencies, lease, owners, identity, links)).ConfigureAwait(false);
         made._region = await MailRegion.StartAsync(
             made._system, identity.Entities, made._claims,
-            new ShardPlacement(address => made._draining.Contains(address), made._placement)).ConfigureAwait(false);
+            new ShardPlacement(address => made._draining.Contains(address), made._placement, dependencies.Time))
+            .ConfigureAwait(false);
         links.Join(identity.Identity with { Self = lease.Self }, made._system, identity.Entities.Relay!);
         made._system.ActorOf(Props.Create<ClusterPace>(links, dependencies.Time), "pace");
         return made;

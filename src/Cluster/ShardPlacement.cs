@@ -11,7 +11,7 @@ namespace MailCluster.Cluster;
 /// in the table: see <see cref="PlacementCheck"/>.
 /// </summary>
 /// <param name="draining">Whether the node at an address is draining, according to the last read of the table.</param>
-internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementCheck check)
+internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementCheck check, TimeProvider time)
     : IActorSystemDependentAllocationStrategy
 {
     /// <summary>
@@ -19,8 +19,14 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
     /// </summary>
     private const int DrainedAtOnce = 4;
 
-    /// <summary>Shard groups moved at a time when rebalancing, so that a new node takes its share quickly.</summary>
+    /// <summary>The largest batch of groups when rebalancing, so that a new node takes its share quickly.</summary>
     private const int BalancedAtOnce = 16;
+
+    /// <summary>
+    /// A batch is twice as large as the last one if that took less than this, and otherwise as small as in a drain.
+    /// Nodes are often added under overload, when a large batch would keep its groups unavailable for a minute.
+    /// </summary>
+    private static readonly TimeSpan QuickBatch = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// The request that makes the coordinator place a shard. Akka keeps it internal, and a region sends it only for a
@@ -36,6 +42,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
     private readonly HashSet<string> _moving = [];
     private Address _self = Address.AllSystems;
     private Action<string> _place = static _ => { };
+    private (int Size, long Started) _lastBatch;
 
     public void Start(ActorSystem system)
     {
@@ -96,7 +103,17 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
                 .Take(Math.Max(0, DrainedAtOnce - rebalanceInProgress.Count)).ToImmutableHashSet();
         return leaving.Count > 0 || rebalanceInProgress.Count > 0
             ? Task.FromResult<IImmutableSet<string>>(leaving)
-            : _min.Rebalance(staying, rebalanceInProgress);
+            : BalanceAsync(staying);
+    }
+
+    private async Task<IImmutableSet<string>> BalanceAsync(
+        IImmutableDictionary<IActorRef, IImmutableList<string>> regions)
+    {
+        var wanted = await _min.Rebalance(regions, ImmutableHashSet<string>.Empty).ConfigureAwait(false);
+        var doubled = time.GetElapsedTime(_lastBatch.Started) < QuickBatch ? 2 * _lastBatch.Size : 0;
+        var batch = wanted.Take(Math.Max(DrainedAtOnce, doubled)).ToImmutableHashSet();
+        _lastBatch = (batch.Count, time.GetTimestamp());
+        return batch;
     }
 
     /// <summary>Returns the regions that are not draining, or all regions if every one is draining.</summary>

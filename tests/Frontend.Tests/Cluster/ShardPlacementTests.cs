@@ -52,7 +52,7 @@ public sealed class ShardPlacementTests
     [InlineData(1)]
     public async Task Only_nodes_that_are_up_with_a_lease_take_shards(int draining)
     {
-        await using var nodes = new Nodes();
+        await using var nodes = new Nodes(_time);
         await nodes.StartAsync(members: 3, outsiders: 1);
         var placement = nodes.Placement(address => address == nodes.AddressOf(draining), _check);
 
@@ -67,7 +67,7 @@ public sealed class ShardPlacementTests
     [Fact]
     public async Task Every_shard_is_placed_and_node_loads_differ_by_at_most_one()
     {
-        await using var nodes = new Nodes();
+        await using var nodes = new Nodes(_time);
         await nodes.StartAsync(members: 3, outsiders: 0);
         var placement = nodes.Placement(_ => false, _check);
         foreach (var seed in TestSeed.Range(Seeds))
@@ -90,7 +90,7 @@ public sealed class ShardPlacementTests
     [InlineData(true)]
     public async Task Shards_move_although_the_table_still_shows_their_old_owner(bool isDraining)
     {
-        await using var nodes = new Nodes();
+        await using var nodes = new Nodes(_time);
         await nodes.StartAsync(members: 2, outsiders: 0);
         var placement = nodes.Placement(address => isDraining && address == nodes.AddressOf(0), _check);
         _check.WasRead(Shards.ToDictionary(shard => shard, _ => new GroupOwner(nodes.AddressOf(0), 1)));
@@ -101,9 +101,26 @@ public sealed class ShardPlacementTests
     }
 
     [Fact]
+    public async Task Rebalancing_moves_larger_batches_only_while_they_finish_quickly()
+    {
+        await using var nodes = new Nodes(_time);
+        await nodes.StartAsync(members: 2, outsiders: 0);
+        var placement = nodes.Placement(_ => false, _check);
+        List<int> sizes = [];
+
+        foreach (var seconds in (int[])[1, 1, 1, 1, 5, 5, 1])
+        {
+            _time.Advance(TimeSpan.FromSeconds(seconds));
+            sizes.Add((await placement.Rebalance(nodes.Allocate(_ => 0), ImmutableHashSet<string>.Empty)).Count);
+        }
+
+        Assert.Equal("4 8 16 16 4 4 8", string.Join(' ', sizes));
+    }
+
+    [Fact]
     public async Task A_shard_returns_to_a_node_that_has_kept_it_for_a_lease()
     {
-        await using var nodes = new Nodes();
+        await using var nodes = new Nodes(_time);
         await nodes.StartAsync(members: 2, outsiders: 0);
         Address? draining = nodes.AddressOf(0);
         var placement = nodes.Placement(address => address == draining, _check);
@@ -160,7 +177,7 @@ public sealed class ShardPlacementTests
     /// <summary>
     /// Actor systems on loopback, because Akka's placement needs real members. The first system places the shards.
     /// </summary>
-    private sealed class Nodes : IAsyncDisposable
+    private sealed class Nodes(TimeProvider time) : IAsyncDisposable
     {
         // Never suspect a member, however slow the machine is, because Akka would stop rebalancing.
         private const string Settings =
@@ -206,7 +223,7 @@ public sealed class ShardPlacementTests
 
         public ShardPlacement Placement(Func<Address, bool> draining, PlacementCheck check)
         {
-            var placement = new ShardPlacement(draining, check);
+            var placement = new ShardPlacement(draining, check, time);
             placement.Start(_systems[0]);
             return placement;
         }
