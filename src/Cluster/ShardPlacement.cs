@@ -24,7 +24,7 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
 
     /// <summary>
     /// A batch is twice as large as the last one if that took less than this, and otherwise as small as in a drain.
-    /// Nodes are often added under overload, when a large batch would keep its groups unavailable for a minute.
+    /// Nodes are often added under overload, when a large batch would keep its groups unavailable for long.
     /// </summary>
     private static readonly TimeSpan QuickBatch = TimeSpan.FromSeconds(2);
 
@@ -86,7 +86,12 @@ internal sealed class ShardPlacement(Func<Address, bool> draining, PlacementChec
             return misplaced;
         }
 
-        var moves = await ChooseMovesAsync(currentShardAllocations, rebalanceInProgress).ConfigureAwait(false);
+        // For Akka, a move ends when the shard has stopped, and the next batch goes ahead of the request to place it.
+        // A slow coordinator would leave that shard without an owner until all batches are done.
+        var unplaced = _moving.Where(shard => !placed.Exists(region => region.Value.Contains(shard))).ToList();
+        unplaced.ForEach(_place);
+        var moves =
+            await ChooseMovesAsync(currentShardAllocations, rebalanceInProgress.Union(unplaced)).ConfigureAwait(false);
         _moving.UnionWith(moves);
         return moves;
     }

@@ -117,6 +117,22 @@ public sealed class ShardPlacementTests
         Assert.Equal("4 8 16 16 4 4 8", string.Join(' ', sizes));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task No_further_shards_move_until_the_stopped_ones_have_been_placed(bool isDraining)
+    {
+        await using var nodes = new Nodes(_time);
+        await nodes.StartAsync(members: 2, outsiders: 0);
+        var placement = nodes.Placement(address => isDraining && address == nodes.AddressOf(0), _check);
+        var stopped = await placement.Rebalance(nodes.Allocate(_ => 0), ImmutableHashSet<string>.Empty);
+        Task<IImmutableSet<string>> NextBatchAsync(int? newOwner) => placement.Rebalance(
+            nodes.Allocate(shard => stopped.Contains(Shards[shard]) ? newOwner : 0), ImmutableHashSet<string>.Empty);
+
+        Assert.Empty(await NextBatchAsync(newOwner: null));
+        Assert.NotEmpty(await NextBatchAsync(newOwner: 1));
+    }
+
     [Fact]
     public async Task A_shard_returns_to_a_node_that_has_kept_it_for_a_lease()
     {
