@@ -73,6 +73,10 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     public static DeclaredColumn Generated(string name, Func<long> create) =>
         Number(name) with { Reason = "each copy gets a new value", NewValue = create };
 
+    /// <summary>The user who has set the row up in another user's mailbox.</summary>
+    public static DeclaredColumn Person() =>
+        Number("set_by") with { Reason = "a copy counts as set up by the administrator who imports it" };
+
     /// <param name="names">The names of the columns, separated by spaces.</param>
     public static DeclaredColumn[] NotCopied(string names, string reason) =>
         [.. names.Split(' ').Select(name => Text(name) with { Reason = reason })];

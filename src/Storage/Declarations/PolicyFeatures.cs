@@ -20,7 +20,7 @@ internal static class PolicyFeatures
             OfUser("auto_replied", "sender").Transient(Expires),
             OfUser("auto_reply", "mailbox").Copied(
                 Authority.Tenant, Text("subject"), Text("text", 65_536), Time("starts"), Time("ends"),
-                Time("paused_ends").OrNull(), Text("time_zone").OrNull()))
+                Time("paused_ends").OrNull(), Text("time_zone").OrNull(), Person()))
         {
             References = [UserReferences.Replies],
         },
@@ -30,8 +30,8 @@ internal static class PolicyFeatures
         },
         new(
             "filters",
-            OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content"),
-            OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content"),
+            OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content set_by activated_by"),
+            OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content set_by activated_by"),
             OfUser("sieve_mark", "hash").Transient(Expires))
         {
             References = [ScriptReferences.Scripts],

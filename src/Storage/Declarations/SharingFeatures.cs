@@ -81,7 +81,7 @@ internal static class SharingFeatures
             Right(OfUser("share", "kind").Copied(
                 Authority.Tenant, Link("grantee", GranteeName, GranteeId),
                 Number("kind", (long)ShareKind.Mailbox, (long)ShareKind.AddressBook).Key(), Text("name", 4000).Key(),
-                Number("rights", 1, (long)(AccessRights.Owner | AccessRights.SendAs)))) with
+                Number("rights", 1, (long)(AccessRights.Owner | AccessRights.SendAs)), Person())) with
             {
                 Where = $"mailbox = $1 AND {GranteeName} IS NOT NULL",
                 RowsMax = ShareStore.GrantsPerOwnerMax,

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoPersons +
         UndoDigestIndex +
         UndoSingleSignOn +
         UndoReports +
@@ -46,6 +47,7 @@ internal static class LaterMigrations
         + "DROP TRIGGER book_of_inserted_group; DROP TRIGGER book_of_deleted_group; "
         + "DROP TRIGGER book_of_updated_group; DROP TRIGGER book_of_inserted_address; "
         + "DROP TRIGGER book_of_deleted_address; DROP TRIGGER book_of_updated_address; "
+        + "DROP TRIGGER book_of_hidden_account; DROP TRIGGER book_of_hidden_tenant; "
         + "DROP TRIGGER delete_group; DROP TRIGGER delete_group_address; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
@@ -74,6 +76,9 @@ internal static class LaterMigrations
     private const string UndoCounters = "DROP TABLE counter; ";
 
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
+
+    /// <summary>The other tables with this column are dropped.</summary>
+    private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; ";
 
     private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
 
