@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
@@ -12,12 +13,15 @@ internal static class OriginText
 {
     public static string? Write(MailOrigin? origin) => origin is null ? null : string.Create(
         CultureInfo.InvariantCulture,
-        $"{(int)origin.Kind} {origin.Tenant.Value} {origin.User.Value} {(int)origin.Sender} {(int)origin.Author}");
+        $"{(int)origin.Kind} {origin.Tenant.Value} {origin.User.Value} {(int)origin.Sender} {(int)origin.Author}")
+        + (origin.Mailbox == default && origin.Persons.IsEmpty ? ""
+            : $" {Join([origin.Mailbox])}{WritePersons(origin.Persons)}");
 
     public static string? Write(Clearance? clearance) => clearance is not { Route: var route } ? null : string.Create(
         CultureInfo.InvariantCulture,
         $"{(int)route.Kind} {route.Tenant.Value} {route.User.Value} {(route.HasCopy ? 1 : 0)}")
-        + (route.OtherUsers.IsEmpty ? "" : $" {string.Join(',', route.OtherUsers.Select(static user => user.Value))}");
+        + (route.OtherUsers.IsEmpty && route.Persons.IsEmpty ? ""
+            : $" {Join(route.OtherUsers)}{WritePersons(route.Persons)}");
 
     /// <summary>Replaces the tenant of a valid origin or route, and keeps what a later version has appended.</summary>
     public static string WithTenant(string text, TenantId tenant)
@@ -31,6 +35,9 @@ internal static class OriginText
     public static string PatternOf(TenantId tenant, AccountId user) =>
         string.Create(CultureInfo.InvariantCulture, $"_ {tenant.Value} {user.Value} %");
 
+    /// <summary>Returns a pattern for LIKE that matches at least the origins and routes with this person.</summary>
+    public static string PatternOf(AccountId person) => $"%,{Join([person])},%";
+
     public static MailOrigin? ReadOrigin(string? text)
     {
         Span<long> numbers = stackalloc long[5];
@@ -38,6 +45,9 @@ internal static class OriginText
             ? new(
                 (OriginKind)numbers[0], new(numbers[1]), new(numbers[2]), (AddressProof)numbers[3],
                 (AddressProof)numbers[4])
+            {
+                Mailbox = ReadUsers(text!, 5).FirstOrDefault(), Persons = ReadUsers(text!, 6),
+            }
             : null;
     }
 
@@ -47,9 +57,19 @@ internal static class OriginText
         return !TryRead(text, numbers) ? null
             : new MailRoute((RouteKind)numbers[0], new(numbers[1]), new(numbers[2]), numbers[3] != 0)
             {
-                OtherUsers = text!.Split(' ') is [_, _, _, _, var users, ..] ? [.. ReadUsers(users)] : [],
+                OtherUsers = ReadUsers(text!, 4), Persons = ReadUsers(text!, 5),
             };
     }
+
+    private static string Join(ImmutableArray<AccountId> users) =>
+        string.Join(',', users.Select(static user => user.Value));
+
+    /// <summary>Each id is between two commas, so that one pattern finds it.</summary>
+    private static string WritePersons(ImmutableArray<AccountId> persons) =>
+        persons.IsEmpty ? "" : $" ,{Join(persons)},";
+
+    private static ImmutableArray<AccountId> ReadUsers(string text, int position) =>
+        text.AsSpan().Count(' ') < position ? [] : [.. ReadUsers(text.Split(' ')[position])];
 
     private static IEnumerable<AccountId> ReadUsers(string text)
     {

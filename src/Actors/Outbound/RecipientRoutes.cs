@@ -5,6 +5,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
@@ -48,7 +49,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     public async ValueTask<RecipientVerdict> ResolveAsync(
         SmtpPath path, SmtpPath from, SendingParty party, CancellationToken cancellationToken)
     {
-        if (party is { Login: { } sender, IsFilter: false } && !await MaySendAsync(sender))
+        if (party is { Login: { } sender, IsFilter: false } && !await MaySubmitAsync(sender, from))
         {
             return new RecipientVerdict.SendingOff();
         }
@@ -97,7 +98,8 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// </summary>
     internal async ValueTask<bool> IsOwnAsync(SmtpPath from, SaslIdentity user, CancellationToken cancellationToken) =>
         from.IsNull || await directory.IsOwnAsync(from, user, cancellationToken)
-        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken))
+        || (Policy is not null && await Policy.IsGrantedAsync(from, user, cancellationToken)
+            && await MaySendAsAsync(user, SmtpAddress.Write(from)))
         || (Members is not null && await Members.FindSenderAsync(from, user) is not null);
 
     /// <inheritdoc cref="Delegations.FindSenderAsync"/>
@@ -135,16 +137,28 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     }
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<bool> MaySendAsync(SaslIdentity user) =>
-        await directory.FindLoginAsync(user.Address, CancellationToken.None) is not { MaySend: false };
+    /// <param name="persons">The restrictions of those who have set the mail up in the user's mailbox.</param>
+    internal async ValueTask<bool> MaySendAsync(SaslIdentity user, AccountState persons = default) =>
+        !Acting.IsOff(persons, await StateOfAsync(user), UserSwitches.Sending);
+
+    /// <summary>
+    /// Returns false if the address stands for another account of the user's tenant, whose switches forbid the mail.
+    /// A shared mailbox has no login, so its switch for SMTP applies to those who send as it.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> MaySendAsAsync(SaslIdentity user, string address) =>
+        address.Equals(user.Address, StringComparison.OrdinalIgnoreCase)
+        || await directory.FindOwnerAsync(address, CancellationToken.None) is not { } owner
+        || owner.Tenant != user.Tenant
+        || !Acting.IsOff(default, owner.State, UserSwitches.Sending | (owner.IsShared ? UserSwitches.Smtp : 0));
 
     /// <summary>
     /// Returns whether the user's script may pass mail on to the address. If that address is a colleague's who forwards
     /// to a remote server, the colleague's switch decides.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<bool> MayForwardAsync(SaslIdentity user, string address) =>
-        await directory.FindLoginAsync(user.Address, CancellationToken.None) is not { MayForwardOutside: false }
+    internal async ValueTask<bool> MayForwardAsync(SaslIdentity user, AccountState persons, string address) =>
+        !Acting.IsOff(persons, await StateOfAsync(user), UserSwitches.OutsideForwarding)
         || await AnywhereAsync(address, user.Tenant, null, CancellationToken.None) switch
         {
             RecipientVerdict.Unavailable => false,
@@ -172,6 +186,14 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     internal async ValueTask<RecipientVerdict> MailboxOfAsync(string user, CancellationToken cancellationToken) =>
         await directory.FindLoginAsync(user, cancellationToken) is { } account
             ? new RecipientVerdict.Local([account.Id.Mailbox]) : Unknown;
+
+    private async ValueTask<AccountState> StateOfAsync(SaslIdentity user) =>
+        (await directory.FindLoginAsync(user.Address, CancellationToken.None))?.State ?? default;
+
+    /// <summary>Checks the switches of the person, of the mailbox of the login, and of the envelope sender.</summary>
+    private async ValueTask<bool> MaySubmitAsync(SaslIdentity login, SmtpPath from) =>
+        await MaySendAsync(login) && (login.Delegation is not { } opened || await MaySendAsAsync(login, opened.Address))
+        && (from.IsNull || await MaySendAsAsync(login, SmtpAddress.Write(from)));
 
     private static bool IsNamedRemote(ImmutableArray<RemoteTarget> remote) =>
         remote is [{ ForwardedBy: null, IsRelayed: false }];

@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -62,7 +65,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
             }
 
             return await OfSenderAsync(row) ?? await OfCauseAsync(row) ?? await OfForwarderAsync(row)
-                ?? await OfForwardingSwitchAsync(row);
+                ?? await OfForwardingSwitchAsync(row) ?? await OfActingAsync(row);
         }
         catch (StoreUnavailableException)
         {
@@ -99,7 +102,7 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
             // A DSN and the mail of a tenant's script are not the user's own.
             var isOwn = row.Envelope.Origin is not ({ Kind: OriginKind.Report } or { User.Value: 0 });
             return account.Suspended ? Suspended : isOwn && !account.MaySend ? SwitchedOff
-                : isOwn && sender != user ? await OfSharedMailboxAsync(sender, account) : null;
+                : isOwn && sender != user ? await OfSenderAddressAsync(sender, account) : null;
         }
 
         // An out-of-office reply records the original recipient as its user, and that address may be an alias.
@@ -107,12 +110,43 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
             ? ObstacleOf(await directory.ResolveAsync(path.LocalPart, path.Domain, CancellationToken.None)) : Removed;
     }
 
-    /// <summary>Checks the shared mailbox, if any, as which a member has sent the message.</summary>
-    private async ValueTask<RemoteReply?> OfSharedMailboxAsync(string sender, AccountRecord member) =>
-        await directory.FindOwnerAsync(sender, CancellationToken.None) is not { IsShared: true } mailbox
-        || mailbox.Tenant != member.Tenant ? null
-        : mailbox.Suspended ? Suspended
-        : mailbox.MaySend ? null : SwitchedOff;
+    /// <summary>
+    /// Checks the account that owns the envelope sender. A send-as grant still works for a suspended user's address.
+    /// </summary>
+    private async ValueTask<RemoteReply?> OfSenderAddressAsync(string sender, AccountRecord person) =>
+        await directory.FindOwnerAsync(sender, CancellationToken.None) is not { } mailbox
+        || mailbox.Tenant != person.Tenant ? null
+        : mailbox is { IsShared: true, Suspended: true } ? Suspended
+        : Acting.IsOff(person.State, mailbox.State, UserSwitches.Sending) ? SwitchedOff : null;
+
+    /// <summary>Checks the second account of mail that a person has sent or set up in another mailbox.</summary>
+    private async ValueTask<RemoteReply?> OfActingAsync(SpoolRow row)
+    {
+        if (row is not { Envelope.Origin: { } origin, Remote.Clearance.Route: var route })
+        {
+            return null;
+        }
+
+        if (origin.Mailbox != default && await owners.FindAsync(origin.Mailbox.Mailbox) is { } mailbox
+            && mailbox.Tenant == origin.Tenant
+            && Acting.Check(default, mailbox.State, UserSwitches.Sending) is not Hindrance.None and var hindrance)
+        {
+            return hindrance == Hindrance.Suspended ? Suspended : SwitchedOff;
+        }
+
+        var forwarding = route.Kind == RouteKind.Forward ? UserSwitches.OutsideForwarding : UserSwitches.None;
+        return await OfPersonsAsync(origin.Persons, origin.Tenant, UserSwitches.Sending)
+            ?? await OfPersonsAsync(route.Persons, route.Tenant, forwarding);
+    }
+
+    /// <summary>Removing a contained person must not release the copies that the containment has stopped.</summary>
+    private async ValueTask<RemoteReply?> OfPersonsAsync(
+        ImmutableArray<AccountId> ids, TenantId tenant, UserSwitches service)
+    {
+        var persons = await owners.FindPersonsAsync(ids, tenant);
+        return persons.Present.Length < ids.Length ? Removed
+            : Acting.IsOff(persons.State, default, service) ? SwitchedOff : null;
+    }
 
     /// <summary>Checks the user or tenant whose settings have caused a forward, an automatic reply or a DSN.</summary>
     private async ValueTask<RemoteReply?> OfCauseAsync(SpoolRow row)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
 
@@ -17,7 +18,7 @@ internal enum CollectionLevel
 
 /// <summary>A calendar or address book of somebody else, as one reader sees it.</summary>
 /// <param name="Collection">The owner's collection, with the properties that the reader sees.</param>
-/// <param name="IsAvailable">False while the owner is suspended or a move has closed the mailbox.</param>
+/// <param name="IsAvailable">False while the owner is suspended, contained or being moved, or has DAV off.</param>
 internal sealed record SharedCollection(
     Collection Collection, string OwnerAddress, bool IsAvailable, CollectionLevel Level)
 {
@@ -101,6 +102,6 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
             .AddRange(collection.Properties.Where(property => s_inherited.Contains(property.Key)
                 || (level != CollectionLevel.Busy && s_descriptions.Contains(property.Key))))
             .SetItems(first.OwnProperties);
-        return new(collection with { Properties = properties }, address, first.Share.IsAvailable, level);
+        return new(collection with { Properties = properties }, address, first.Share.Allows(UserSwitches.Dav), level);
     }
 }

@@ -28,6 +28,13 @@ internal sealed class Delegations(AccountDirectory directory, IDirectoryStore ac
         || ((await DecideAsync(person, opened.Address, protocol, opened.IsMaster)).Granted is { } now
             && now.Account == opened.Account && now.Rights.Has(opened.Rights));
 
+    /// <summary>Returns the person's rights as a member, or none if either account hinders the service.</summary>
+    public async ValueTask<AccessRights> FindRightsAsync(
+        AccountRecord person, AccountRecord mailbox, UserSwitches service) =>
+        mailbox.IsShared && Acting.Check(person.State, mailbox.State, service) == Hindrance.None
+        && await shares.FindReceivedAsync(person.Id, mailbox.Id.Mailbox, SharedPart.Mailbox) is { } share
+            ? share.Rights : AccessRights.None;
+
     /// <summary>
     /// Returns the shared mailbox as which the person may use a sender address. It is null for the person's own
     /// addresses. Only an address that leads to a shared mailbox costs a query.
@@ -65,10 +72,10 @@ internal sealed class Delegations(AccountDirectory directory, IDirectoryStore ac
     {
         var share = owner is { IsShared: true }
             ? await shares.FindReceivedAsync(person.Account, owner.Id.Mailbox, SharedPart.Mailbox) : null;
+        var own = await directory.FindLoginAsync(person.Address, CancellationToken.None);
         return Delegation.Decide(
-            person.Tenant, isMaster,
-            owner is null ? null
-                : new(owner.Id, owner.Tenant, owner.Address, owner.Suspended, owner.IsClosed, owner.SwitchedOff),
+            person.Tenant, own?.State ?? default, isMaster,
+            owner is null ? null : new(owner.Id, owner.Tenant, owner.Address, owner.State),
             share?.Rights ?? AccessRights.None, protocol);
     }
 

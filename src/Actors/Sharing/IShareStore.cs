@@ -1,13 +1,27 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Actors.Sharing;
 
 /// <summary>The rights of a reader on a part of another mailbox, from all grants on that part together.</summary>
-/// <param name="IsAvailable">False while the owner is suspended or a move has closed the mailbox.</param>
 internal sealed record ReceivedShare(
-    MailboxId Owner, string OwnerAddress, bool IsAvailable, SharedPart Part, AccessRights Rights);
+    MailboxId Owner, string OwnerAddress, AccountState OwnerState, SharedPart Part, AccessRights Rights)
+{
+    /// <summary>Whether the part can be used now. A membership may still be closed to single protocols.</summary>
+    public bool IsAvailable => Allows(Part.Kind switch
+    {
+        ShareKind.Mailbox => UserSwitches.None,
+        ShareKind.Folder => UserSwitches.Imap,
+        _ => UserSwitches.Dav,
+    });
+
+    public bool AllowsImap => Allows(UserSwitches.Imap);
+
+    /// <summary>Checks the owner's account. The reader's session ends if the reader's own switch is off.</summary>
+    public bool Allows(UserSwitches service) => Acting.Check(default, OwnerState, service) == Hindrance.None;
+}
 
 internal enum GrantOutcome
 {
@@ -24,6 +38,9 @@ internal enum GrantOutcome
 
     /// <summary>The grantee is a shared mailbox, which nobody logs in as.</summary>
     IsSharedMailbox,
+
+    /// <summary>The grant would give rights to the master user who makes it.</summary>
+    IsMaster,
 
     TooMany,
 }
@@ -52,5 +69,6 @@ internal interface IShareStore
 
     /// <summary>Changes the rights of a grantee. The grant is deleted if no right is left.</summary>
     /// <param name="identifier">As in <see cref="Grant.Identifier"/>, in any letter case.</param>
-    ValueTask<GrantOutcome> ChangeAsync(MailboxId owner, SharedPart part, string identifier, RightsChange change);
+    ValueTask<GrantOutcome> ChangeAsync(
+        MailboxId owner, SharedPart part, string identifier, RightsChange change, Acting by = default);
 }

@@ -165,7 +165,7 @@ internal sealed partial class MailboxAccess
     /// <summary>Returns null if the caller has no rights in that mailbox.</summary>
     private async ValueTask<SharedTree?> ReadTreeAsync(SharedName name) =>
         await services.Shares.ListReceivedAsync(caller.Account, name.Owner, ShareKind.Mailbox, ShareKind.Folder)
-            is [{ IsAvailable: true }, ..] shares
+            is [{ AllowsImap: true }, ..] shares
         && await services.Folders.ListAsync(name.Owner, withCounts: false, CancellationToken.None) is { } folders
             ? new(folders, shares.ToDictionary(static share => share.Part, static share => share.Rights)) : null;
 }

@@ -35,7 +35,8 @@ internal sealed partial class MailboxAccess
 
         var outcome = await services.Shares.ChangeAsync(
             OwnerOf(folder.Access), SharedPart.Folder(FolderAccess.OwnName(folder)),
-            Grantee.Complete(identifier, folder.Access?.Address ?? caller.Address), change);
+            Grantee.Complete(identifier, folder.Access?.Address ?? caller.Address), change,
+            Acting.Of(caller) with { Mailbox = new(OwnerOf(folder.Access).Value) });
         return outcome switch
         {
             GrantOutcome.Done => Done,
@@ -44,6 +45,7 @@ internal sealed partial class MailboxAccess
             GrantOutcome.IsOwner when change.Of(AccessRights.Owner) == AccessRights.Owner => Done,
             GrantOutcome.IsOwner => AccessDenial.Cannot("The owner always has all rights"),
             GrantOutcome.IsSharedMailbox => AccessDenial.Cannot("A shared mailbox cannot get rights"),
+            GrantOutcome.IsMaster => new AccessDenial("NOPERM", "A master login cannot give rights to its own user"),
             GrantOutcome.TooMany => new AccessDenial("LIMIT", "The limit on grants has been reached"),
             _ => AccessDenial.NotFound,
         };
@@ -77,7 +79,7 @@ internal sealed partial class MailboxAccess
         if (root.Length > 0 && (other is not { Folder: "" }
             || !(await services.Shares.ListReceivedAsync(
                 caller.Account, other.Owner, ShareKind.Mailbox, ShareKind.Folder))
-                .Any(static share => share.IsAvailable && AccessRules.ShowsQuota(share.Rights))))
+                .Any(static share => share.AllowsImap && AccessRules.ShowsQuota(share.Rights))))
         {
             return AccessDenial.NoQuotaRoot;
         }

@@ -173,7 +173,7 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
         : throw new InvalidOperationException("The rights on the selected folder have not been confirmed.");
 
     private async ValueTask<AccessRights> ReadRightsAsync(MailboxId owner, FolderId folder) =>
-        await services.SharedFolders.FindReceivedAsync(caller.Account, owner, folder) is { IsAvailable: true } share
+        await services.SharedFolders.FindReceivedAsync(caller.Account, owner, folder) is { AllowsImap: true } share
             ? share.Rights : AccessRights.None;
 
     private async ValueTask<MailboxFolders> AddSharedAsync(MailboxFolders own, bool withCounts)
@@ -181,7 +181,7 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
         ReceivedShare[] shares =
         [
             .. (await services.Shares.ListReceivedAsync(caller.Account, null, ShareKind.Mailbox, ShareKind.Folder))
-                .Where(static share => share.IsAvailable),
+                .Where(static share => share.AllowsImap),
         ];
         var granted = shares.ToDictionary(static share => (share.Owner, share.Part));
         var (folders, subscribed) = (own.Folders.ToBuilder(), own.Subscribed.ToBuilder());
@@ -238,7 +238,7 @@ internal sealed partial class MailboxAccess(AccessDependencies services, SaslIde
             return default;
         }
 
-        return !share.IsAvailable ? AccessDenial.OwnerUnavailable
+        return !share.AllowsImap ? AccessDenial.OwnerUnavailable
             : new FolderAccess(name.Owner, share.OwnerAddress, share.Rights, name.Root).Show(folder);
     }
 

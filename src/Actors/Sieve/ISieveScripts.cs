@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
@@ -45,7 +46,11 @@ internal sealed record SieveOutcome(SieveStatus Status, string Message, SieveErr
 internal sealed record SieveScriptInfo(string Name, bool IsActive, long Size, DateTimeOffset Modified);
 
 /// <param name="Content">The bytes exactly as they were stored.</param>
-internal sealed record StoredScript(string Name, bool IsActive, byte[] Content, DateTimeOffset Modified);
+internal sealed record StoredScript(string Name, bool IsActive, byte[] Content, DateTimeOffset Modified)
+{
+    /// <inheritdoc cref="SieveScript.Persons"/>
+    public ImmutableArray<AccountId> Persons { get; init; } = [];
+}
 
 /// <summary>
 /// Manages Sieve scripts. Names are case-sensitive. A change is durable when its task completes, and reaches all nodes.

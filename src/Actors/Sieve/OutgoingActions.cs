@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
@@ -12,7 +13,8 @@ namespace MailCluster.Actors.Sieve;
 /// </summary>
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class OutgoingActions(
-    SenderReports reports, RecipientRoutes routes, IAutoReplyStore replies, ISieveDeliveryStore store)
+    SenderReports reports, RecipientRoutes routes, IAutoReplyStore replies, ISieveDeliveryStore store,
+    MailboxOwners owners)
 {
     public const string DefaultRejection = "The recipient's mail filter rejected the message";
 
@@ -28,9 +30,11 @@ internal sealed class OutgoingActions(
         var key = SieveState.Hash("vacation", action.Handle, sender.ToLowerInvariant());
         var hindrance = AutomaticReply.HindranceOf(
             plan.Message.Beginning.Span, sender, [recipient, plan.Mailbox.Address, .. action.Addresses]);
+        var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
         var why = plan.Message.IsJunk ? Junk
             : !MayAnswer(plan) ? Forged
-            : action.Level == SieveLevel.User && !await routes.MaySendAsync(plan.Mailbox.User) ? SendingOff
+            : action.Level == SieveLevel.User && !await routes.MaySendAsync(plan.Mailbox.User, persons.State)
+                ? SendingOff
             : hindrance != ReplyHindrance.None ? Describe(hindrance)
             : await replies.FindAsync(plan.Mailbox.Id, CancellationToken.None) is { } own
                 && AutomaticReply.IsInForce(own, plan.Now) ? "the user's out-of-office reply is on"
@@ -46,7 +50,7 @@ internal sealed class OutgoingActions(
         var from = await FromAsync(plan, action.From, recipient);
         var mail = await reports.ComposeAsync(
             sender, plan.Mailbox.User, from.Address, plan.Now, body => GeneratedMail.Reply(plan, action, from, body),
-            isTenants: action.Level != SieveLevel.User);
+            persons, isTenants: action.Level != SieveLevel.User);
         if (Add(plan, mail, plan.Rows))
         {
             plan.Marks.Add(new(key, plan.Now + action.Interval));
@@ -71,12 +75,13 @@ internal sealed class OutgoingActions(
         }
 
         var from = await FromAsync(plan, action.From, plan.Mailbox.Address);
+        var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
         foreach (var to in action.Target.To.Concat(action.Target.Cc))
         {
             // A notification can quote the message, so it counts as forwarding too.
             var obstacle = action.Level != SieveLevel.User ? null
-                : !await routes.MaySendAsync(plan.Mailbox.User) ? SendingOff
-                : !await routes.MayForwardAsync(plan.Mailbox.User, to) ? Redirects.ForwardingOff : null;
+                : !await routes.MaySendAsync(plan.Mailbox.User, persons.State) ? SendingOff
+                : !await routes.MayForwardAsync(plan.Mailbox.User, persons.State, to) ? Redirects.ForwardingOff : null;
             if (obstacle is not null)
             {
                 plan.Report.Add(SieveEffect.Skipped, $"<{to}> was not notified: {obstacle}");
@@ -86,7 +91,7 @@ internal sealed class OutgoingActions(
             var mail = await reports.ComposeAsync(
                 to, plan.Mailbox.User, from.Address, plan.Now,
                 body => GeneratedMail.Notification(plan, action, from, to, body),
-                isTenants: action.Level != SieveLevel.User);
+                persons, isTenants: action.Level != SieveLevel.User);
             var isSent = Add(plan, mail, plan.Rows);
             plan.Report.Add(
                 isSent ? SieveEffect.Notified : SieveEffect.Failed,

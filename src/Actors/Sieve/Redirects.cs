@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
@@ -18,7 +19,7 @@ namespace MailCluster.Actors.Sieve;
 /// </summary>
 internal sealed class Redirects(
     RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited,
-    ArchiveCopies archive)
+    ArchiveCopies archive, MailboxOwners owners)
 {
     public const string ForwardingOff = "forwarding to outside addresses is turned off";
 
@@ -48,7 +49,9 @@ internal sealed class Redirects(
             return;
         }
 
-        if (action.Level == SieveLevel.User && !await routes.MayForwardAsync(plan.Mailbox.User, action.Address))
+        var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
+        if (action.Level == SieveLevel.User
+            && !await routes.MayForwardAsync(plan.Mailbox.User, persons.State, action.Address))
         {
             Keep(plan, action, SieveEffect.Skipped, ForwardingOff);
             return;
@@ -88,7 +91,7 @@ internal sealed class Redirects(
         }
 
         await AddCopiesAsync(
-            plan, action, to, pass.Traits,
+            plan, action with { Persons = persons.Present }, to, pass.Traits,
             action.Header is null ? origin : origin.EditedBy(plan.Mailbox.Tenant, IsAuthorChanged(plan, header)));
         plan.Marks.AddRange(pass.Marks);
         plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
@@ -128,7 +131,7 @@ internal sealed class Redirects(
         var (user, isUsers) = (plan.Mailbox.User, action.Level == SieveLevel.User);
         var kind = target.IsForRelayDomain ? RouteKind.ForwardToRelayHost
             : isUsers ? RouteKind.Forward : RouteKind.TenantRedirect;
-        var route = new MailRoute(kind, user.Tenant, isUsers ? user.Account : default);
+        var route = new MailRoute(kind, user.Tenant, isUsers ? user.Account : default) { Persons = action.Persons };
         if (target.ForwardedBy is null)
         {
             var queue = target.Queue with { Tenant = user.Tenant };

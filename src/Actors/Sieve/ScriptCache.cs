@@ -86,8 +86,9 @@ internal sealed class ScriptCache : IDisposable
 
     /// <summary>A stored script that no longer compiles becomes one that fails with that error when it runs.</summary>
     private static SieveScript Compile(StoredScript stored, SieveLevel level) =>
-        SieveScript.Compile(stored.Name, level, stored.Content, out var error)
-        ?? new(stored.Name, level, [new("error", error!.Line, [], []) { Fault = error.Message }], [], 0);
+        SieveScript.Compile(stored.Name, level, stored.Content, out var error) is { } script
+            ? script with { Persons = stored.Persons }
+            : new(stored.Name, level, [new("error", error!.Line, [], []) { Fault = error.Message }], [], 0);
 
     private async ValueTask<SieveScript?> ReadAsync(SieveOwner owner, string name, HeavyWork.Share? share)
     {

@@ -26,7 +26,8 @@ internal enum RunEffort
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
 internal sealed class ScriptRunner(
     ScriptCache scripts, ISieveDeliveryStore store, ISieveContent content, FolderTargets folders, MailboxQuotas quotas,
-    AccountDirectory directory, HeavyWork heavy, SieveHost host, ClusterUpgrade upgrade, TimeProvider time)
+    AccountDirectory directory, MailboxOwners owners, HeavyWork heavy, SieveHost host, ClusterUpgrade upgrade,
+    TimeProvider time)
 {
     private const long QuickWork = 1_000_000;
 
@@ -51,7 +52,7 @@ internal sealed class ScriptRunner(
         var share = new HeavyWork.Share(tenant, mailbox);
         var ofHost = await scripts.FindActiveAsync(SieveOwner.Host, share);
         var ofTenant = tenant == default ? null : await scripts.FindActiveAsync(SieveOwner.Of(tenant), share);
-        var own = await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share);
+        var own = await UnlessStoppedAsync(await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share), tenant);
         return (ofHost ?? ofTenant ?? own) is null ? null : new(
             mailbox, tenant, user.Address,
             (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()])
@@ -137,14 +138,20 @@ internal sealed class ScriptRunner(
         return null;
     }
 
+    /// <summary>A script that a contained person has set up in another user's mailbox does nothing.</summary>
+    private async ValueTask<SieveScript?> UnlessStoppedAsync(SieveScript? script, TenantId tenant) =>
+        script is { Persons.IsEmpty: false }
+        && (await owners.FindPersonsAsync(script.Persons, tenant)).State.IsContained
+            ? script with { Commands = [] } : script;
+
     /// <summary>":global" names a script of the tenant or, failing that, of the host (RFC 6609 §3.2).</summary>
     private async ValueTask<SieveScript?> FindIncludedAsync(
         FilteredMailbox mailbox, SieveNeed.Script included, HeavyWork.Share? share) =>
         !SieveScript.IsName(included.Name) ? null : included switch
         {
             { From: SieveLevel.Host } => await scripts.FindAsync(SieveOwner.Host, included.Name, share),
-            { From: SieveLevel.User, IsGlobal: false } =>
-                await scripts.FindAsync(SieveOwner.Of(mailbox.Id), included.Name, share),
+            { From: SieveLevel.User, IsGlobal: false } => await UnlessStoppedAsync(
+                await scripts.FindAsync(SieveOwner.Of(mailbox.Id), included.Name, share), mailbox.Tenant),
             _ => await scripts.FindAsync(SieveOwner.Of(mailbox.Tenant), included.Name, share)
                 ?? (included.IsGlobal ? await scripts.FindAsync(SieveOwner.Host, included.Name, share) : null),
         };

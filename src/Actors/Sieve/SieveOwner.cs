@@ -1,4 +1,5 @@
 using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
@@ -8,6 +9,11 @@ namespace MailCluster.Actors.Sieve;
 internal readonly record struct SieveOwner(SieveLevel Level, long Id)
 {
     public static readonly SieveOwner Host = new(SieveLevel.Host, 0);
+
+    /// <summary>Who is recorded with the scripts that a change saves, activates or renames.</summary>
+    public Acting By { get; private init; }
+
+    public static SieveOwner Of(Acting acting) => new(SieveLevel.User, acting.Mailbox.Value) { By = acting };
 
     public static SieveOwner Of(TenantId tenant) => new(SieveLevel.Tenant, tenant.Value);
 

@@ -16,6 +16,9 @@ public sealed record AutoReply(string Subject, string Text, DateTimeOffset? From
 
     /// <summary>The reply is kept for later, and is not sent.</summary>
     internal bool IsOff { get; init; }
+
+    /// <inheritdoc cref="Shared.Sharing.Acting.Stored"/>
+    internal long SetBy { get; init; }
 }
 
 /// <summary>Stores out-of-office replies and the senders who have already received them.</summary>

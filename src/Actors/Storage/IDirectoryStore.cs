@@ -74,6 +74,8 @@ public sealed record AccountRecord(
     /// <summary>The switches that are off for the user, including those that follow the tenant's default.</summary>
     internal UserSwitches SwitchedOff { get; init; }
 
+    internal AccountState State => AccountState.Of(SwitchedOff, IsContained, Suspended, IsClosed);
+
     internal bool MaySend => (SwitchedOff & UserSwitches.Sending) == 0;
 
     internal bool MayForwardOutside => (SwitchedOff & UserSwitches.OutsideForwarding) == 0;

@@ -93,6 +93,7 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
         }
 
         var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
+        reply = reply is { IsOff: false } ? reply with { SetBy = caller.In(account).Stored } : reply;
         var action = reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set";
         using var audit = caller.Audit(action, account)
             .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Operations;
@@ -55,6 +56,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
             OnWarning?.Invoke(warning);
         }
     }
+
+    /// <summary>Returns who is recorded with what the caller sets up in the mailbox.</summary>
+    public Acting In(AccountRecord mailbox) => new(Account ?? default, mailbox.Id);
 
     public bool May(Permission permission) => Require(permission) is null;
 

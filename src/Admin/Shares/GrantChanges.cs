@@ -44,7 +44,7 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store)
             .Set(named.Kind.Word(), null, named.Name.Length > 0 ? named.Name : null)
             .Set("subfolders", null, parts.Length > 1 ? parts.Length - 1 : null)
             .Set("rights", AuditText(held.GetValueOrDefault(named)), AuditText(rights));
-        return await store.SetRightsAsync(owner, changed, who, rights, cancellationToken) switch
+        return await store.SetRightsAsync(owner, changed, who, rights, caller.In(owner), cancellationToken) switch
         {
             GrantOutcome.Done => null,
             GrantOutcome.UnknownGrantee => Unknown(who),

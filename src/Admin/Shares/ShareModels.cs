@@ -22,7 +22,8 @@ internal sealed record ReceivedShareView(
     [property: Description("The rights as the letters of RFC 4314")] string Rights,
     [property: Description("The user may send as the shared mailbox")] bool MaySend,
     [property: Description("The login name that opens a shared mailbox with the user's password")] string? Login,
-    [property: Description("False while the owner is suspended or being moved")] bool IsAvailable);
+    [property: Description("False while the owner is suspended, contained or being moved, or has the protocol off")]
+    bool IsAvailable);
 
 internal sealed record NewShare(
     [property: Description(ShareText.KindForms)] string Kind,

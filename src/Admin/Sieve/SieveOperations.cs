@@ -34,7 +34,7 @@ internal sealed class SieveOperations(
         if (scope.User is { } address)
         {
             return await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-                ? new ScriptOwner(SieveOwner.Of(user.Id.Mailbox), user.Tenant, user.Address, user)
+                ? new ScriptOwner(SieveOwner.Of(caller.In(user)), user.Tenant, user.Address, user)
                 : Refusal.NotFound("user", address);
         }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Sending;
@@ -59,6 +60,16 @@ internal sealed record MailOrigin(
     public static readonly MailOrigin Host =
         new(OriginKind.Host, default, default, AddressProof.Host, AddressProof.Host);
 
+    /// <summary>The other mailbox for which <see cref="User"/> acts as a member or a calendar's writer, or 0.</summary>
+    public AccountId Mailbox { get; init; }
+
+    /// <summary>The other users who have set up an automatic message in the mailbox of <see cref="User"/>.</summary>
+    public ImmutableArray<AccountId> Persons
+    {
+        get => field.IsDefault ? [] : field;
+        init => field = value.IsEmpty ? default : value;
+    }
+
     public bool OwnsSender => Sender is AddressProof.Login or AddressProof.Host;
 
     public bool OwnsAuthor => Author is AddressProof.Login or AddressProof.Host;
@@ -70,7 +81,13 @@ internal sealed record MailOrigin(
         new(OriginKind.Outsider, default, default, sender, author);
 
     public static MailOrigin Of(SaslIdentity user, AddressProof sender, AddressProof author) =>
-        new(OriginKind.User, user.Tenant, user.Account, sender, author);
+        new(OriginKind.User, user.Tenant, user.Account, sender, author)
+        {
+            Mailbox = user.Delegation?.Account ?? default,
+        };
+
+    /// <summary>Returns this origin for mail that its user sends in the name of the mailbox.</summary>
+    public MailOrigin In(AccountId mailbox) => mailbox == User ? this : this with { Mailbox = mailbox };
 
     /// <summary>Returns the origin of mail that this server writes. It has the null sender.</summary>
     public static MailOrigin Generated(OriginKind kind, TenantId tenant, AccountId user) =>

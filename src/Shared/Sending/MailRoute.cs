@@ -44,6 +44,13 @@ internal readonly record struct MailRoute(
         init => field = value.IsEmpty ? default : value;
     }
 
+    /// <summary>The other users who have set up the redirect in the mailbox of <see cref="User"/>.</summary>
+    public ImmutableArray<AccountId> Persons
+    {
+        get => field.IsDefault ? [] : field;
+        init => field = value.IsEmpty ? default : value;
+    }
+
     /// <summary>The users whose mailboxes keep the message if it can be neither delivered nor bounced.</summary>
     public ImmutableArray<AccountId> UsersWithoutCopy =>
         User == default || HasCopy ? OtherUsers : [User, .. OtherUsers];

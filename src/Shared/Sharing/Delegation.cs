@@ -12,7 +12,8 @@ internal sealed record Delegation(AccountId Account, string Address, AccessRight
     /// <param name="membership">The person's rights as a member of the mailbox.</param>
     /// <param name="protocol">A protocol, or Sending for the use of the mailbox's addresses from any login.</param>
     public static DelegationVerdict Decide(
-        TenantId tenant, bool isMaster, WantedMailbox? mailbox, AccessRights membership, UserSwitches protocol)
+        TenantId tenant, AccountState person, bool isMaster, WantedMailbox? mailbox, AccessRights membership,
+        UserSwitches protocol)
     {
         // The tenant's administrators read the reason, so it must not reveal the users of another tenant.
         if (mailbox is null || mailbox.Tenant != tenant)
@@ -23,16 +24,17 @@ internal sealed record Delegation(AccountId Account, string Address, AccessRight
         var sends = protocol is UserSwitches.Smtp or UserSwitches.Sending;
         var asMaster = isMaster && !sends;
         var rights = asMaster ? AccessRights.Owner : membership;
-        var refusal = mailbox switch
+        var hindrance = Acting.Check(person, mailbox.State, protocol);
+        var refusal = hindrance switch
         {
             _ when rights == AccessRights.None =>
                 isMaster ? "a master login cannot send mail" : "the user is not a member of that mailbox",
-            { IsSuspended: true } => "that mailbox is suspended",
-            _ when mailbox.SwitchedOff.HasFlag(protocol) => "this protocol is turned off for that mailbox",
+            Hindrance.Suspended => "that mailbox is suspended",
+            Hindrance.SwitchedOff => "this protocol is turned off for that mailbox",
             _ => asMaster ? null : FindMissingRight(rights, protocol),
         };
         return refusal is not null ? new(refusal)
-            : mailbox.IsClosed && !sends ? new("a move has closed that mailbox") { IsTemporary = true }
+            : hindrance == Hindrance.Closed ? new("a move has closed that mailbox") { IsTemporary = true }
             : new(null) { Granted = new(mailbox.Account, mailbox.Address, rights, asMaster) };
     }
 
@@ -48,8 +50,7 @@ internal sealed record Delegation(AccountId Account, string Address, AccessRight
 }
 
 /// <summary>The state of an account that somebody else wants to open.</summary>
-internal sealed record WantedMailbox(
-    AccountId Account, TenantId Tenant, string Address, bool IsSuspended, bool IsClosed, UserSwitches SwitchedOff);
+internal sealed record WantedMailbox(AccountId Account, TenantId Tenant, string Address, AccountState State);
 
 /// <param name="Refusal">The reason for the log and the trace, or null. The client never sees it.</param>
 internal sealed record DelegationVerdict(string? Refusal)

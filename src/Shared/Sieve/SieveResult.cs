@@ -8,6 +8,9 @@ internal abstract record SieveAction
     /// <summary>The owner of the active script that took the action, directly or through an included script.</summary>
     public SieveLevel Level { get; init; } = SieveLevel.User;
 
+    /// <summary>The persons of the script that took the action, and of the scripts that included it.</summary>
+    public ImmutableArray<AccountId> Persons { get; init; } = [];
+
     /// <summary>The edited header that the action's copy has, or null.</summary>
     public SieveHeader? EditedHeader => (this as Store)?.Header ?? (this as Redirect)?.Header;
 

@@ -21,6 +21,9 @@ internal sealed record SieveScript(
     /// <summary>The capabilities that a script may require.</summary>
     public static ImmutableArray<string> Capabilities => SieveGrammar.Capabilities;
 
+    /// <summary>The users other than its owner who have saved or activated the script.</summary>
+    public ImmutableArray<AccountId> Persons { get; init; } = [];
+
     /// <returns>The script, or null if it has an error.</returns>
     public static SieveScript? Compile(string name, SieveLevel level, ReadOnlySpan<byte> source, out SieveError? error)
     {

@@ -251,7 +251,8 @@ internal sealed class DirectoryRestore(
             await InsertAsync(session, domain, [new(account.LocalPart, user.Forwarding)]).ConfigureAwait(false);
         }
 
-        await SavedScripts.InsertAsync(session, SieveOwner.Of(account.Id.Mailbox), user.Scripts).ConfigureAwait(false);
+        await SavedScripts.InsertAsync(session, SieveOwner.Of(account.Id.Mailbox), user.Scripts, isSameStore)
+            .ConfigureAwait(false);
         return account.Id.Value;
     }
 

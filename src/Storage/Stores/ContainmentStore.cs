@@ -18,7 +18,7 @@ internal sealed class ContainmentStore(ISqlEngine engine)
         + "must_change_password = 0, credential_version = credential_version + 1 WHERE id = $1 AND tenant = $2";
 
     private const string Queued = SpoolSql.Rows
-        + "WHERE NOT local AND id > $1 AND (origin LIKE $2 OR route LIKE $2 "
+        + "WHERE NOT local AND id > $1 AND (origin LIKE $2 OR route LIKE $2 OR origin LIKE $6 OR route LIKE $6 "
         + "OR (origin IS NULL AND forwarded_by IS NULL AND authenticated_user = $3 AND tenant = $4)) "
         + "ORDER BY id LIMIT $5";
 
@@ -48,7 +48,7 @@ internal sealed class ContainmentStore(ISqlEngine engine)
                 user.Tenant.Value, byHost ? ByHost : ByTenant),
             cancellationToken);
 
-    /// <summary>Lists outbound mail that the user has sent or forwarded, in the order of the ids.</summary>
+    /// <summary>Lists outbound mail that the user has sent, forwarded or set up, in the order of the ids.</summary>
     public async Task<ImmutableArray<SpoolRow>> ListQueuedAsync(
         AccountRecord user, SpoolId after, int limit, CancellationToken cancellationToken)
     {
@@ -58,7 +58,7 @@ internal sealed class ContainmentStore(ISqlEngine engine)
             var rows = await engine.ReadAsync(
                 session => session.ListAsync(
                     Queued, SpoolColumns.Read, after.Value, OriginText.PatternOf(user.Tenant, user.Id), user.Address,
-                    user.Tenant.Value, limit),
+                    user.Tenant.Value, limit, OriginText.PatternOf(user.Id)),
                 cancellationToken).ConfigureAwait(false);
             found.AddRange(rows.Where(row => BelongsTo(row, user)));
             if (rows.Length < limit || found.Count >= limit)
@@ -77,6 +77,8 @@ internal sealed class ContainmentStore(ISqlEngine engine)
     private static bool BelongsTo(SpoolRow row, AccountRecord user) =>
         row.Remote is { IsQuarantined: false } remote
         && (remote.Clearance is not { Route: var route } || route.User == user.Id
-            || (row.Envelope.Origin?.Kind != OriginKind.Report
+            || (route.Tenant == user.Tenant && route.Persons.Contains(user.Id))
+            || (row.Envelope.Origin is { Kind: not OriginKind.Report } origin && origin.Tenant == user.Tenant
+                && (origin.User == user.Id || origin.Persons.Contains(user.Id))
                 && (!route.IsForward || (route.Kind == RouteKind.Forward && route.Tenant == user.Tenant))));
 }

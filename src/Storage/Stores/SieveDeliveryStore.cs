@@ -41,10 +41,8 @@ internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
         (areUsers ? OwnerQuery.UserScripts : OwnerQuery.TenantScripts).FilterAsync(_engine, ids);
 
     public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => _engine.ReadAsync(
-        session => name is not null ? SieveScriptStore.GetAsync(session, owner, name) : session.FindAsync(
-            "SELECT name, content, modified FROM sieve_script WHERE mailbox = $1 AND tenant = $2 AND is_active = 1",
-            static row => new StoredScript(row.Text(0), true, row.Octets(1), row.Time(2)),
-            SieveScriptStore.Values(owner)),
+        session => name is null
+            ? SieveScriptStore.GetActiveAsync(session, owner) : SieveScriptStore.GetAsync(session, owner, name),
         CancellationToken.None);
 
     public async ValueTask<bool> HasMarkAsync(MailboxId mailbox, string key, DateTimeOffset now) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sieve;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Storage.Stores;
@@ -9,8 +10,17 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
     private const string OfOwner = "WHERE mailbox = $1 AND tenant = $2 ";
 
     private const string Put =
-        "INSERT INTO sieve_script (mailbox, tenant, name, is_active, modified, content) VALUES ($1, $2, $3, 0, $4, $5) "
-        + "ON CONFLICT (mailbox, tenant, name) DO UPDATE SET modified = excluded.modified, content = excluded.content";
+        "INSERT INTO sieve_script (mailbox, tenant, name, is_active, modified, content, set_by) "
+        + "VALUES ($1, $2, $3, 0, $4, $5, $6) ON CONFLICT (mailbox, tenant, name) DO UPDATE "
+        + "SET modified = excluded.modified, content = excluded.content, set_by = excluded.set_by, activated_by = 0";
+
+    /// <summary>A new name can make another script include this one, so it counts like an activation.</summary>
+    private const string Rename =
+        "UPDATE sieve_script SET name = $4, activated_by = CASE WHEN is_active = 0 THEN $5 ELSE activated_by END "
+        + $"{OfOwner}AND name = $3";
+
+    private const string Select =
+        $"SELECT name, is_active, content, modified, set_by, activated_by FROM sieve_script {OfOwner}";
 
     public ValueTask<ImmutableArray<SieveScriptInfo>> ListAsync(
         SieveOwner owner, CancellationToken cancellationToken) =>
@@ -48,7 +58,8 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
                 }
 
                 _ = await session.RunAsync(
-                    Put, Values(owner, name, time.GetUtcNow().ToUnixTimeMilliseconds(), content.ToArray()))
+                    Put,
+                    Values(owner, name, time.GetUtcNow().ToUnixTimeMilliseconds(), content.ToArray(), owner.By.Stored))
                     .ConfigureAwait(false);
                 return activates ? await ActivateAsync(session, owner, name).ConfigureAwait(false) : SieveOutcome.Done;
             },
@@ -95,8 +106,7 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
             async (session, stored) => !stored.Any(script => script.Name == name) ? ScriptRules.NotFound
                 : stored.Any(script => script.Name == newName) ? ScriptRules.AlreadyExists
                 : ScriptRules.CheckName(newName) ?? await RunAsync(
-                    session, $"UPDATE sieve_script SET name = $4 {OfOwner}AND name = $3", Values(owner, name, newName))
-                    .ConfigureAwait(false),
+                    session, Rename, Values(owner, name, newName, owner.By.Stored)).ConfigureAwait(false),
             cancellationToken);
 
     public async ValueTask<SieveOutcome> HaveSpaceAsync(
@@ -110,9 +120,10 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
         [owner.Level == SieveLevel.User ? owner.Id : 0L, owner.Level == SieveLevel.Tenant ? owner.Id : 0L, .. more];
 
     public static ValueTask<StoredScript?> GetAsync(ISqlSession session, SieveOwner owner, string name) =>
-        session.FindAsync(
-            $"SELECT is_active, content, modified FROM sieve_script {OfOwner}AND name = $3",
-            row => new StoredScript(name, row.Number(0) != 0, row.Octets(1), row.Time(2)), Values(owner, name));
+        session.FindAsync(Select + "AND name = $3", Read, Values(owner, name));
+
+    public static ValueTask<StoredScript?> GetActiveAsync(ISqlSession session, SieveOwner owner) =>
+        session.FindAsync(Select + "AND is_active = 1", Read, Values(owner));
 
     public static ValueTask<ImmutableArray<SieveScriptInfo>> ListAsync(ISqlSession session, SieveOwner owner) =>
         session.ListAsync(
@@ -124,9 +135,15 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
     private static ValueTask<SieveOutcome> ActivateAsync(ISqlSession session, SieveOwner owner, string name) =>
         RunAsync(
             session,
-            $"UPDATE sieve_script SET is_active = CASE WHEN name = $3 THEN 1 ELSE 0 END {OfOwner}"
+            "UPDATE sieve_script SET is_active = CASE WHEN name = $3 THEN 1 ELSE 0 END, "
+            + $"activated_by = CASE WHEN name = $3 AND is_active = 0 THEN $4 ELSE activated_by END {OfOwner}"
             + "AND (is_active = 1 OR name = $3)",
-            Values(owner, name));
+            Values(owner, name, owner.By.Stored));
+
+    private static StoredScript Read(ISqlRow row) => new(row.Text(0), row.Number(1) != 0, row.Octets(2), row.Time(3))
+    {
+        Persons = Acting.PersonsOf(row.Number(4), row.Number(5)),
+    };
 
     private static async ValueTask<SieveOutcome> RunAsync(ISqlSession session, string sql, object[] values)
     {

@@ -135,8 +135,11 @@ public sealed class SenderReports(
         // The message may have come through somebody's forwarding, or through an alias of another tenant.
         var user = new SaslIdentity(account.Id, account.Tenant, account.Address);
         var from = await routes.IsOwnAsync(address, user, CancellationToken.None) ? address : user.Address;
+        var persons = Owners is null
+            ? ActingPersons.None : await Owners.FindPersonsAsync(Acting.PersonsOf(reply.SetBy), user.Tenant);
         return await ComposeAsync(
-            sender, user, from, now, body => AutomaticReply.Write(reply, header.Span, sender, from, body, now));
+            sender, user, from, now, body => AutomaticReply.Write(reply, header.Span, sender, from, body, now),
+            persons);
     }
 
     /// <summary>Like <see cref="AnswerAsync"/>, for any automatic message on behalf of a user.</summary>
@@ -146,10 +149,10 @@ public sealed class SenderReports(
     /// </param>
     internal async ValueTask<ReportMail> ComposeAsync(
         string recipient, SaslIdentity user, string from, DateTimeOffset now, Func<BodyId, WrittenMessage> write,
-        bool isTenants = false)
+        ActingPersons persons, bool isTenants = false)
     {
         if (await routes.IsSuspendedAsync(user.Address, CancellationToken.None)
-            || (!isTenants && !await routes.MaySendAsync(user))
+            || (!isTenants && !await routes.MaySendAsync(user, persons.State))
             || await routes.FromTenantAsync(recipient, user.Tenant, [from, user.Address])
                 is not RecipientVerdict.Local to)
         {
@@ -158,7 +161,8 @@ public sealed class SenderReports(
 
         var body = bodies.NextId();
         var mail = write(body);
-        var origin = MailOrigin.Generated(OriginKind.Reply, user.Tenant, isTenants ? default : user.Account);
+        var origin = MailOrigin.Generated(OriginKind.Reply, user.Tenant, isTenants ? default : user.Account)
+            with { Persons = persons.Present };
         return mail.Octets.Length > BodyLayout.HeadOctetsMax
             ? ReportMail.None : MailOf(mail, body, to, now, origin, user: user.Address);
     }

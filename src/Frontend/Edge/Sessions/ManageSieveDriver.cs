@@ -7,6 +7,7 @@ using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
 
@@ -114,7 +115,7 @@ internal sealed class ManageSieveDriver(
                 break;
             case ManageSieveEffect.Run run:
                 // Compiling a large script takes too long for the thread that serves the sockets.
-                var owner = SieveOwner.Of(session.User!.Mailbox);
+                var owner = SieveOwner.Of(Acting.Of(session.User!));
                 turns.Ask(
                     new ValueTask<ScriptResult>(Task.Run(() => RunAsync(owner, run.Request))),
                     result => ScriptCommands.Respond(result, _effects.List));

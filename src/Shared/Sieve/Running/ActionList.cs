@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Shared.Sieve.Running;
@@ -6,6 +7,9 @@ namespace MailCluster.Shared.Sieve.Running;
 internal sealed class ActionList
 {
     public SieveLevel Level { get; init; } = SieveLevel.User;
+
+    /// <summary>The <see cref="SieveAction.Persons"/> of the actions that are added next.</summary>
+    public ImmutableArray<AccountId> Persons { get; set; } = [];
 
     public List<SieveAction> Items { get; } = [];
 
@@ -22,7 +26,7 @@ internal sealed class ActionList
                 : $"\"{NameOf(action)}\" cannot be used together with \"{NameOf(other)}\".");
         }
 
-        Merge(action.Level == Level ? action : action with { Level = Level });
+        Merge(action.Level == Level && Persons.IsEmpty ? action : action with { Level = Level, Persons = Persons });
         if (action.EditedHeader is not null && Items.Select(static one => one.EditedHeader).OfType<SieveHeader>()
             .Distinct().Count() > SieveLimits.HeaderVersions)
         {

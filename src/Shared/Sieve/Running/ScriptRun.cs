@@ -29,9 +29,12 @@ internal sealed class ScriptRun(SieveState state, ActionList actions)
     {
         _running.Add(script);
         _started.Add(script);
+        var outer = actions.Persons;
+        actions.Persons = script.Persons.IsEmpty ? outer : [.. outer.Union(script.Persons)];
         var variables = new SieveVariables(script.Extensions.Contains("variables"), _globals, state.Input.Work);
         var flow = RunBlock(
             script.Commands, new(variables, new(state, variables), new(state, variables, actions, script.Name)));
+        actions.Persons = outer;
         _running.RemoveAt(_running.Count - 1);
         return flow != Flow.Stop;
     }

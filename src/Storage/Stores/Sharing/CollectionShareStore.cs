@@ -21,7 +21,7 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
     // no row until its owner's first write.
     public const string Grants =
         "SELECT coalesce(c.id, $4), c.kind, c.name, c.version, c.floor, c.items, c.octets, c.tombstones, c.properties, "
-        + $"s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerIsAvailable}, s.kind, s.name, s.rights, s.grantee, "
+        + $"s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerState}, s.kind, s.name, s.rights, s.grantee, "
         + "o.display_name, coalesce(w.is_hidden, 0), coalesce(w.properties, '') "
         + $"FROM {ShareSql.GrantsThenOwners} "
         + "LEFT JOIN collection c ON c.mailbox = s.mailbox AND c.kind = $2 AND (s.kind = 1 OR c.name = s.name) "
@@ -89,7 +89,7 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
     {
         var (owner, kind) = (new MailboxId(row.Number(9)), (ShareKind)row.Number(12));
         return new(
-            new(owner, row.Text(10), row.Number(11) != 0, new(kind, row.Text(13)), (AccessRights)row.Number(14)),
+            new(owner, row.Text(10), new(row.Number(11)), new(kind, row.Text(13)), (AccessRights)row.Number(14)),
             row.IsNull(16) ? null : PersonName.Clean(row.Text(16)),
             kind != ShareKind.Mailbox && new Grantee(row.Number(15)).IsUser,
             row.IsNull(1) ? Collection.Defaults(owner)[(int)row.Number(0)] : CollectionStore.ReadCollection(owner, row),

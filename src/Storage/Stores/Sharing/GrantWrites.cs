@@ -19,11 +19,16 @@ internal static class GrantWrites
 
     private const string WithoutWaiting = " FOR UPDATE SKIP LOCKED";
 
+    /// <summary>A person who only takes rights away does not become the author of those that remain.</summary>
+    private const string Replace =
+        "ON CONFLICT (mailbox, kind, name, grantee) DO UPDATE SET rights = excluded.rights, set_by = CASE WHEN "
+        + "(excluded.rights & (~share.rights)) <> 0 THEN excluded.set_by ELSE share.set_by END";
+
     /// <summary>Changes all of the grants or none. The transaction must be a change of the directory.</summary>
     /// <param name="parts">One part, or several folders that <see cref="TryLockFoldersAsync"/> has locked.</param>
     public static async ValueTask<GrantOutcome> ChangeAsync(
         ISqlSession session, AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier,
-        RightsChange change)
+        RightsChange change, Acting by)
     {
         if (await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false)
             is not { } grantee)
@@ -51,6 +56,12 @@ internal static class GrantWrites
             return GrantOutcome.NotFound;
         }
 
+        if (by.IsMaster && names.Any(name => !old.GetValueOrDefault(name).Has(change.Added))
+            && await IncludesAsync(session, grantee, by.Person).ConfigureAwait(false))
+        {
+            return GrantOutcome.IsMaster;
+        }
+
         var kept = Array.FindAll(names, name => change.Of(old.GetValueOrDefault(name)) != AccessRights.None);
         if (Array.FindAll(kept, name => !old.ContainsKey(name)) is [_, ..] added
             && await CheckNewAsync(session, mailbox, kind, added, grantee).ConfigureAwait(false) is { } refused)
@@ -71,8 +82,9 @@ internal static class GrantWrites
                 new("mailbox", Array.ConvertAll(kept, _ => mailbox)), new("kind", Array.ConvertAll(kept, _ => kind)),
                 new("name", kept), new("grantee", Array.ConvertAll(kept, _ => grantee.Value)),
                 new("rights", Array.ConvertAll(kept, name => (long)change.Of(old.GetValueOrDefault(name)))),
+                new("set_by", Array.ConvertAll(kept, _ => by.Stored)),
             ],
-            "ON CONFLICT (mailbox, kind, name, grantee) DO UPDATE SET rights = excluded.rights").ConfigureAwait(false);
+            Replace).ConfigureAwait(false);
         return GrantOutcome.Done;
     }
 
@@ -93,6 +105,10 @@ internal static class GrantWrites
         (await FindFoldersAsync(session, owner, names, "").ConfigureAwait(false))
             .Except(await FindFoldersAsync(session, owner, names, WithoutWaiting).ConfigureAwait(false))
             .FirstOrDefault();
+
+    private static async ValueTask<bool> IncludesAsync(ISqlSession session, Grantee grantee, AccountId user) =>
+        await session.NumberAsync($"SELECT 1 WHERE $2 IN {ShareSql.GranteesOfReader}", user.Value, grantee.Value)
+            .ConfigureAwait(false) is not null;
 
     private static ValueTask<ImmutableArray<string>> FindFoldersAsync(
         ISqlSession session, MailboxId owner, string[] names, string locking) =>

@@ -23,14 +23,20 @@ internal static class ShareSql
     /// <summary>Selects the rows of <see cref="GrantsThenOwners"/> that give rights to user $1.</summary>
     public const string CountsForReader =
         $"s.grantee IN {GranteesOfReader} AND s.mailbox <> $1 AND (s.kind <> 1 OR o.is_shared <> 0) "
-        + $"AND o.tenant = {TenantOfReader}";
+        + $"AND o.tenant = {TenantOfReader} AND {IsNotStopped}";
+
+    /// <summary>False while the person who has set up row "s" in the mailbox "o" is contained.</summary>
+    public const string IsNotStopped = "(s.set_by = 0 OR "
+        + "coalesce((SELECT p.contained FROM account p WHERE p.id = s.set_by AND p.tenant = o.tenant), 0) = 0)";
 
     public const string OwnerAddress = "o.local_part || '@' || d.name";
 
-    /// <summary>It is 1 unless the owner is suspended or a move has closed the mailbox (MoveState).</summary>
-    public const string OwnerIsAvailable =
-        "CASE WHEN o.suspended OR EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
-        + "THEN 0 ELSE 1 END";
+    /// <summary>The bits of the owner's AccountState. The states of a move are those of MoveState.</summary>
+    public const string OwnerState =
+        "(o.switches_off | ((SELECT t.switches_off FROM tenant t WHERE t.id = o.tenant) & (~o.switches_on))) "
+        + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "
+        + "+ CASE WHEN EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
+        + "THEN 262144 ELSE 0 END";
 
     /// <summary>The identifier of the grantee of "s". It is NULL unless the grantee is in the tenant of "o".</summary>
     public const string Identifier =

@@ -16,7 +16,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     public const int ReceivedMax = 50_000;
 
     public const string Received =
-        $"SELECT s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerIsAvailable}, s.kind, s.name, s.rights "
+        $"SELECT s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerState}, s.kind, s.name, s.rights "
         + $"FROM {ShareSql.GrantsThenOwners} WHERE {ShareSql.CountsForReader} ";
 
     private const string OfKinds = Received + "AND s.kind = ANY ($2) ";
@@ -75,7 +75,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     /// tenant's idle sessions.
     /// </summary>
     public async ValueTask<GrantOutcome> ChangeAsync(
-        MailboxId owner, SharedPart part, string identifier, RightsChange change) =>
+        MailboxId owner, SharedPart part, string identifier, RightsChange change, Acting by = default) =>
         (await engine.ChangeAsync<(GrantOutcome Outcome, ChangeNotice Notice)>(
             DirectoryScope.OfLogin(owner.Value),
             async session =>
@@ -87,7 +87,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
 
                 object[] key = [owner.Value, (long)part.Kind, part.Name];
                 var before = await session.NumberAsync(SumOfRights, key).ConfigureAwait(false);
-                var outcome = await GrantWrites.ChangeAsync(session, found, [part], identifier, change)
+                var outcome = await GrantWrites.ChangeAsync(session, found, [part], identifier, change, by)
                     .ConfigureAwait(false);
                 var mayLose = change.Removed != AccessRights.None && before is not null
                     && before != await session.NumberAsync(SumOfRights, key).ConfigureAwait(false);
@@ -124,7 +124,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
         shares.Aggregate(static (all, next) => all with { Rights = all.Rights | next.Rights });
 
     public static ReceivedShare ReadReceived(ISqlRow row) => new(
-        new MailboxId(row.Number(0)), row.Text(1), row.Number(2) != 0, new((ShareKind)row.Number(3), row.Text(4)),
+        new MailboxId(row.Number(0)), row.Text(1), new(row.Number(2)), new((ShareKind)row.Number(3), row.Text(4)),
         (AccessRights)row.Number(5));
 
     private static Grant? ReadGrant(ISqlRow row) => row.IsNull(3) ? null : new(

@@ -73,8 +73,9 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
                     && await GrantWrites.LockFolderAsync(session, owner, name).ConfigureAwait(false))
                 {
                     grants += await session.RunAsync(
-                        "INSERT INTO share (mailbox, kind, name, grantee, rights) SELECT mailbox, kind, $2, grantee, "
-                        + "rights FROM share WHERE mailbox = $1 AND kind = 2 AND name = $3 ON CONFLICT DO NOTHING",
+                        "INSERT INTO share (mailbox, kind, name, grantee, rights, set_by) "
+                        + "SELECT mailbox, kind, $2, grantee, rights, set_by FROM share "
+                        + "WHERE mailbox = $1 AND kind = 2 AND name = $3 ON CONFLICT DO NOTHING",
                         owner.Value, name, parent).ConfigureAwait(false);
                 }
             }

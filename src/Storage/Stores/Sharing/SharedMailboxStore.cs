@@ -84,7 +84,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     /// <summary>Sets a grantee's rights on several parts in one commit.</summary>
     /// <param name="parts">One part, or several folders.</param>
     public async Task<GrantOutcome> SetRightsAsync(
-        AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier, AccessRights rights,
+        AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier, AccessRights rights, Acting by,
         CancellationToken cancellationToken)
     {
         var (mailbox, names) = (owner.Id.Mailbox, parts.Select(static part => part.Name).ToArray());
@@ -117,7 +117,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
                 }
             }
 
-            return await GrantWrites.ChangeAsync(session, owner, parts, identifier, RightsChange.To(rights))
+            return await GrantWrites.ChangeAsync(session, owner, parts, identifier, RightsChange.To(rights), by)
                 .ConfigureAwait(false);
         }
     }

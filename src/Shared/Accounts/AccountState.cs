@@ -1,0 +1,25 @@
+namespace MailCluster.Shared.Accounts;
+
+/// <summary>The restrictions on an account. The default value has none.</summary>
+/// <param name="Bits">The switches that are off, and the constants below. SQL computes and stores them too.</param>
+internal readonly record struct AccountState(long Bits)
+{
+    public const long Contained = 65_536;
+    public const long Suspended = 131_072;
+    public const long Closed = 262_144;
+
+    public UserSwitches SwitchedOff => (UserSwitches)(Bits & (Contained - 1));
+
+    public bool IsContained => (Bits & Contained) != 0;
+
+    public bool IsSuspended => (Bits & Suspended) != 0;
+
+    /// <summary>A move from or to another server has closed the mailbox.</summary>
+    public bool IsClosed => (Bits & Closed) != 0;
+
+    public static AccountState Of(UserSwitches off, bool isContained, bool isSuspended, bool isClosed) =>
+        new((long)off | (isContained ? Contained : 0) | (isSuspended ? Suspended : 0) | (isClosed ? Closed : 0));
+
+    /// <summary>Returns the restrictions of two accounts together.</summary>
+    public AccountState With(AccountState other) => new(Bits | other.Bits);
+}
