@@ -129,7 +129,7 @@ internal sealed class CollectionOperations(
         var (calendar, isBusyOnly) = (found.Value!.Named, view == PublicationView.Busy);
         using var audit = caller.Audit("calendar.publish", found.Value.User).Set("name", null, calendar.Name)
             .Set("view", null, view);
-        await publications.AddAsync(calendar, isBusyOnly, caller.In(found.Value.User), cancellationToken);
+        await publications.AddAsync(calendar, isBusyOnly, cancellationToken);
         return (await publications.ListAsync(calendar.Mailbox, cancellationToken))
             .FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly) is { } made
             ? View(caller, made)

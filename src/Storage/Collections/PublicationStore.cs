@@ -3,9 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Shared;
-using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Collections;
 
@@ -22,15 +20,14 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
     public const int SecretLength = 40;
 
     private const string Insert =
-        "INSERT INTO published_calendar (mailbox, collection, is_busy_only, digest, secret, created, set_by) "
-        + "SELECT id, $2, $3, $4, $5, $6, $7 FROM mailbox WHERE id = $1 "
+        "INSERT INTO published_calendar (mailbox, collection, is_busy_only, digest, secret, created) "
+        + "SELECT id, $2, $3, $4, $5, $6 FROM mailbox WHERE id = $1 "
         + "ON CONFLICT (mailbox, collection, is_busy_only) DO NOTHING";
 
     private const string Find =
-        $"SELECT s.mailbox, s.collection, s.is_busy_only, {ShareSql.OwnerAddress} FROM published_calendar s "
-        + "JOIN account o ON o.id = s.mailbox JOIN domain d ON d.id = o.domain JOIN tenant t ON t.id = o.tenant "
-        + "WHERE s.digest = $1 AND o.removed IS NULL AND NOT o.suspended AND t.is_suspended = 0 "
-        + $"AND o.contained = 0 AND {ShareSql.IsNotStopped}";
+        "SELECT p.mailbox, p.collection, p.is_busy_only, a.local_part || '@' || d.name FROM published_calendar p "
+        + "JOIN account a ON a.id = p.mailbox JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant "
+        + "WHERE p.digest = $1 AND a.removed IS NULL AND NOT a.suspended AND t.is_suspended = 0 AND a.contained = 0";
 
     public ValueTask<ImmutableArray<Publication>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(
@@ -42,14 +39,14 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
             cancellationToken);
 
     /// <summary>Creates a secret, unless the calendar has one for this view.</summary>
-    public Task AddAsync(Collection calendar, bool isBusyOnly, Acting by, CancellationToken cancellationToken)
+    public Task AddAsync(Collection calendar, bool isBusyOnly, CancellationToken cancellationToken)
     {
         var secret = RandomNumberGenerator.GetHexString(SecretLength, lowercase: true);
         var stored = secrets.ProtectText(SecretColumns.CalendarUrl, secret);
         return engine.WriteAsync(
             session => session.RunAsync(
                 Insert, calendar.Mailbox.Value, calendar.Id, isBusyOnly ? 1L : 0L, Digest(secret), stored,
-                time.GetUtcNow().ToUnixTimeMilliseconds(), by.Stored),
+                time.GetUtcNow().ToUnixTimeMilliseconds()),
             cancellationToken);
     }
 
@@ -61,9 +58,7 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
                 calendar.Mailbox.Value, calendar.Id, isBusyOnly ? 1L : 0L),
             cancellationToken).ConfigureAwait(false) > 0;
 
-    /// <summary>
-    /// Returns null if the secret is unknown, its owner is suspended or removed, or its owner or author is contained.
-    /// </summary>
+    /// <summary>Returns null if the secret is unknown, or its user is suspended, contained or removed.</summary>
     public ValueTask<PublishedCalendar?> FindAsync(string secret, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(

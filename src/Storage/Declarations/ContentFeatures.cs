@@ -66,8 +66,7 @@ internal static class ContentFeatures
                     "SELECT id FROM collection WHERE mailbox = $1 AND kind = 1 AND name = $2 "
                     + "UNION SELECT 1 WHERE $2 = 'default'"),
                 Flag("is_busy_only").Key(), Bytes("digest", 32, 32).Secret(), Encrypted(SecretColumns.CalendarUrl),
-                Time("created"), Person())
-                with { NotRestoredBecause = "the URL may have been revoked since the backup" }),
+                Time("created")) with { NotRestoredBecause = "the URL may have been revoked since the backup" }),
         new(
             "calendars and contacts",
             OfUser("collection_item", "collection").InFiles(

@@ -78,7 +78,7 @@ internal static class LaterMigrations
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
 
     /// <summary>The other tables with this column are dropped.</summary>
-    private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; ";
+    private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; DROP TABLE import_ledger; ";
 
     private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
 

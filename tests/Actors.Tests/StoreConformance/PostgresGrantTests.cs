@@ -89,7 +89,7 @@ public sealed class PostgresGrantTests() : StoreSuite(new PostgresEngine())
     }
 
     private Task<GrantOutcome> ShareAsync(AccountRecord owner) => new SharedMailboxStore(Store.SqlEngine(), Time)
-        .SetRightsAsync(owner, Folders, Bob, AccessRights.Reader, Token);
+        .SetRightsAsync(owner, Folders, Bob, AccessRights.Reader, default, Token);
 
     private Task<string[]> SharedWithBobAsync() =>
         Engine.QueryAsync("SELECT name FROM share WHERE grantee > 0 ORDER BY name");

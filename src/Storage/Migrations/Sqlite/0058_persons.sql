@@ -7,8 +7,14 @@ ALTER TABLE sieve_script ADD COLUMN set_by INTEGER NOT NULL DEFAULT 0;
 -- Like set_by, for the user who has activated or renamed the script since it was saved.
 ALTER TABLE sieve_script ADD COLUMN activated_by INTEGER NOT NULL DEFAULT 0;
 
--- Like share.set_by.
-ALTER TABLE published_calendar ADD COLUMN set_by INTEGER NOT NULL DEFAULT 0;
+-- What the imports of exports have added to a tenant, as hashes; see ImportLedger.
+CREATE TABLE import_ledger (
+    tenant INTEGER NOT NULL,
+    owner INTEGER NOT NULL,
+    item INTEGER NOT NULL,
+    created INTEGER NOT NULL,
+    PRIMARY KEY (tenant, owner, item)
+) STRICT, WITHOUT ROWID;
 
 -- The switch 256 decides whether the tenant's address book lists a user.
 CREATE TRIGGER book_of_hidden_account AFTER UPDATE OF switches_off, switches_on ON account

@@ -1,5 +1,11 @@
--- Like share.set_by.
-ALTER TABLE published_calendar ADD COLUMN set_by bigint NOT NULL DEFAULT 0;
+-- What the imports of exports have added to a tenant, as hashes; see ImportLedger.
+CREATE TABLE import_ledger (
+    tenant bigint NOT NULL,
+    owner bigint NOT NULL,
+    item bigint NOT NULL,
+    created bigint NOT NULL,
+    PRIMARY KEY (tenant, owner, item)
+);
 
 -- The switch 256 decides whether the tenant's address book lists a user.
 CREATE TRIGGER book_of_hidden_account AFTER UPDATE OF switches_off, switches_on ON account FOR EACH ROW
