@@ -109,7 +109,7 @@ internal sealed class CollectionMailer(
         foreach (var address in mail.Recipients)
         {
             switch (await routes.FromTenantAsync(
-                address, user.Tenant, [mail.Sender, owner.Address, user.Address], ProvedSender.Of(user)))
+                address, user.Tenant, [mail.Sender, owner.Address, user.Address], ProvedSender.Of(owner)))
             {
                 case RecipientVerdict.Unavailable:
                     throw new StoreUnavailableException("A recipient could not be resolved.");
@@ -136,7 +136,7 @@ internal sealed class CollectionMailer(
             ? null
             : new(bodies.NextId(), mail.Message, mail.Message.Length, 0, (uint)mail.Message.Length, envelope, traits)
             {
-                Origin = MailOrigin.Of(user, AddressProof.Login, AddressProof.Login),
+                Origin = MailOrigin.Of(user, AddressProof.Login, AddressProof.Login).In(owner.Account),
             };
     }
 

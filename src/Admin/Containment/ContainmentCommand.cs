@@ -55,6 +55,13 @@ internal static class ContainmentCommand
             view.HasMoreQueued ? "Oldest queued mail" : "Queued mail",
             [.. view.Queued.Select(static one => $"from <{one.Sender}> to <{one.Recipient}>")],
             $"user contain {user} --remove-queued");
+        Section(
+            view.Contained ? "Set up in other mailboxes, and stopped" : "Set up in other mailboxes",
+            [.. (view.Elsewhere ?? []).Select(static one => one.ToString())],
+            "sieve remove\", \"share remove\" or \"user reply");
+        Section(
+            "Other filters that send mail away from the user's shared mailboxes",
+            [.. (view.TeamFilters ?? []).Select(static one => one.ToString())], "sieve deactivate");
         if (view.Contained)
         {
             terminal.Line($"Set a new password, and then run \"mailcluster user contain {user} --undo\".");

@@ -1,8 +1,10 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Admin;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Admin.Containment;
 
@@ -17,7 +19,26 @@ internal sealed record ContainmentView(
     [property: Description("The first 100 outbound copies that the user has sent or forwarded")]
     IReadOnlyList<QueuedCopyView> Queued,
     bool HasMoreQueued,
-    [property: Description("How many shares give other users access to the mailbox")] int Shares);
+    [property: Description("How many shares give other users access to the mailbox")] int Shares)
+{
+    [Description("What the user has set up in other mailboxes, up to 1,000 of each kind. Containment stops it")]
+    public IReadOnlyList<SetUpView>? Elsewhere { get; init; }
+
+    [Description("Other filters that send mail away from the user's shared mailboxes. They keep running")]
+    public IReadOnlyList<SetUpView>? TeamFilters { get; init; }
+}
+
+internal sealed record SetUpView(
+    string Mailbox,
+    [property: Description("filter, share or reply")] string Kind,
+    [property: Description("The name of the script or the folder")] string Name,
+    [property: Description("Where a filter sends mail, or who has got the share")] IReadOnlyList<string> Targets)
+{
+    public static SetUpView Of(SetUpItem item) => new(item.Mailbox, item.Kind, item.Name, item.Targets);
+
+    public override string ToString() => $"{Kind}{(Name.Length > 0 ? $" \"{Name}\"" : "")} of {Mailbox}"
+        + (Targets.Count > 0 ? $" (to {NameList.Write(Targets)})" : "");
+}
 
 internal sealed record QueuedCopyView(string Sender, string Recipient, DateTimeOffset Queued, bool Forwarded);
 

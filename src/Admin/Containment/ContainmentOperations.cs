@@ -7,14 +7,17 @@ using MailCluster.Admin.Queue;
 using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
+using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Admin.Containment;
 
 /// <summary>Locks a thief out of an account. Unlike a suspended user, a contained one still receives mail.</summary>
 internal sealed class ContainmentOperations(
     CallerDirectory lookup, ContainmentStore store, ForwardingOperations forwarding, SieveOperations sieve,
-    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, NewPasswords hasher, IShareStore shares)
+    ReplyOperations replies, QueueWrites queue, AuditLog auditLog, NewPasswords hasher, IShareStore shares,
+    SetUpStore setUp)
 {
     private const int ShownMax = 100;
     private const int RowsPerCommit = 500;
@@ -31,6 +34,11 @@ internal sealed class ContainmentOperations(
             }
 
             var queued = await store.ListQueuedAsync(user, default, ShownMax + 1, cancel);
+            var elsewhere = await setUp.ListAsync(user, cancel);
+
+            // A script that a colleague has saved since, or that is older than the record, may be the thief's too.
+            var others = (await setUp.ListOutboundAsync(user.Tenant, Grantee.Of(user.Id), cancel))
+                .ExceptBy(elsewhere.Select(KeyOf), KeyOf);
             return new ContainmentView(
                 user.IsContained, user.DirectoryKey is not null, targets.Value!.Targets, scripts.Value!.Items,
                 reply.Value!.Text.Length > 0, user.HasSecondFactor,
@@ -38,7 +46,13 @@ internal sealed class ContainmentOperations(
                     .. queued.Take(ShownMax).Select(static row => new QueuedCopyView(
                         row.Envelope.Sender, row.Envelope.Recipient, row.Queued, row.Remote!.ForwardedBy is not null)),
                 ],
-                queued.Length > ShownMax, (await shares.ListGrantsAsync(user.Id.Mailbox, null)).Length);
+                queued.Length > ShownMax, (await shares.ListGrantsAsync(user.Id.Mailbox, null)).Length)
+            {
+                Elsewhere = [.. elsewhere.Select(SetUpView.Of)],
+                TeamFilters = [.. others.Select(SetUpView.Of)],
+            };
+
+            static (string, string, string) KeyOf(SetUpItem item) => (item.Mailbox, item.Kind, item.Name);
         });
 
     /// <summary>One commit does it all. Each node ends the user's sessions when it learns of that commit.</summary>
@@ -56,9 +70,10 @@ internal sealed class ContainmentOperations(
     public Task<Refusal?> ReleaseAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
         {
+            var stopped = user.IsContained ? await setUp.ListAsync(user, cancel) : [];
             using var audit = caller.Audit("user.release", user).Set("contained", user.IsContained, false);
             var refusal = Refusal.From(await store.ReleaseAsync(user, caller.IsHost, cancel), "user", address);
-            return refusal is null || caller.IsHost ? refusal
+            return refusal is null || caller.IsHost ? caller.WarnIfDone(refusal, "This works again", stopped)
                 : Refusal.Forbidden($"The host has contained {user.Address}, so only the host can release it.");
         });
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Sharing;
@@ -9,7 +10,8 @@ using MailCluster.Storage.Stores.Sharing;
 namespace MailCluster.Admin.Groups;
 
 /// <summary>Manages the groups of a tenant. A group is a flat list of the tenant's users.</summary>
-internal sealed class GroupOperations(CallerDirectory lookup, IDirectoryStore directory, GroupStore store)
+internal sealed class GroupOperations(
+    CallerDirectory lookup, IDirectoryStore directory, GroupStore store, SetUpStore setUp)
 {
     /// <summary>The most addresses in one request, because each is looked up.</summary>
     public const int MembersPerRequestMax = 1000;
@@ -101,9 +103,12 @@ internal sealed class GroupOperations(CallerDirectory lookup, IDirectoryStore di
             {
                 Added = Array.FindAll(added.Value!, user => !members.Contains(user.Id)), Removed = removed.Value,
             };
+            var filters = edit.Removed.Count == 0
+                ? [] : await setUp.ListOutboundAsync(found.Id, Grantee.OfGroup(group.Id), cancellationToken);
             using var audit = caller.Audit("group.members", found.Id, group.Name)
                 .Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
-            return RefusalOf(await store.ChangeAsync(group, edit, cancellationToken), name, edit);
+            var refusal = RefusalOf(await store.ChangeAsync(group, edit, cancellationToken), name, edit);
+            return caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters);
         }, cancellationToken);
 
     /// <summary>Removes the group with its address and all rights that it has received.</summary>
@@ -115,9 +120,11 @@ internal sealed class GroupOperations(CallerDirectory lookup, IDirectoryStore di
                 return s_fromDirectory;
             }
 
+            var filters = await setUp.ListOutboundAsync(found.Id, Grantee.OfGroup(group.Id), cancellationToken);
             using var audit = caller.Audit("group.remove", found.Id, group.Name)
                 .Set("address", string.Join(", ", group.Addresses), "").Set("members", group.Members, null);
-            return RefusalOf(await store.RemoveAsync(group, cancellationToken), name, new());
+            var refusal = RefusalOf(await store.RemoveAsync(group, cancellationToken), name, new());
+            return caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters);
         }, cancellationToken);
 
     private static string[]? AddressesOf(IReadOnlyList<AccountRecord> users) =>

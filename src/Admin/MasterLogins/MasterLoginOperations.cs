@@ -1,11 +1,13 @@
+using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Admin.MasterLogins;
 
 /// <summary>Manages the users who may open the other mailboxes of their tenant with their own password.</summary>
-internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginStore store)
+internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginStore store, SetUpStore setUp)
 {
     public Task<Outcome<Page<MasterLoginView>>> ListAsync(
         Caller caller, string name, PageRequest page, CancellationToken cancellationToken) =>
@@ -28,7 +30,11 @@ internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginS
                     "A shared mailbox cannot log in", $"{user.Address} is a shared mailbox. Choose a user.");
             }
 
+            var left = isMaster ? [] : await setUp.ListAsync(user, cancellationToken);
             using var audit = caller.Audit(isMaster ? "master-login.grant" : "master-login.revoke", user);
-            return Refusal.From(await store.SetAsync(user, isMaster, cancellationToken), "user", address);
+            return caller.WarnIfDone(
+                Refusal.From(await store.SetAsync(user, isMaster, cancellationToken), "user", address),
+                $"{user.Address} has set this up, and it stays",
+                [.. left.OrderBy(static item => item.Targets.Length == 0)]);
         });
 }

@@ -45,7 +45,8 @@ internal sealed record UserReferencesView(
 {
     /// <summary>Returns the settings of others that name the user, apart from the aliases.</summary>
     public IEnumerable<ReferenceView> Others() => References.Where(
-        static one => one.Kind is "forwarding" or "script" or "grant" or "sender" or "reply" or "other-tenant");
+        static one => one.Kind is "forwarding" or "script" or "grant" or "sender" or "reply" or "other-tenant"
+            or "team-script");
 }
 
 /// <summary>The output of "user show --json".</summary>

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores.Sharing;
@@ -7,7 +8,7 @@ using MailCluster.Storage.Stores.Sharing;
 namespace MailCluster.Admin.Shares;
 
 /// <summary>Writes and audits the grants of shares and of memberships. The caller has checked the permission.</summary>
-internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store)
+internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store, SetUpStore setUp)
 {
     private const int IdentifierLengthMax = 400;
 
@@ -40,13 +41,15 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store)
                 + $"{who}.");
         }
 
+        var filters = named.Kind == ShareKind.Mailbox && !rights.Has(held.GetValueOrDefault(named))
+            ? await setUp.ListOutboundAsync(owner, cancellationToken) : [];
         using var audit = caller.Audit(action, owner).Set("grantee", null, who)
             .Set(named.Kind.Word(), null, named.Name.Length > 0 ? named.Name : null)
             .Set("subfolders", null, parts.Length > 1 ? parts.Length - 1 : null)
             .Set("rights", AuditText(held.GetValueOrDefault(named)), AuditText(rights));
         return await store.SetRightsAsync(owner, changed, who, rights, caller.In(owner), cancellationToken) switch
         {
-            GrantOutcome.Done => null,
+            GrantOutcome.Done => caller.WarnIfDone(null, SetUpWarnings.TeamFilters, filters),
             GrantOutcome.UnknownGrantee => Unknown(who),
             GrantOutcome.IsOwner => Refusal.Conflict("The owner has all rights", $"Name somebody other than {who}."),
             GrantOutcome.IsSharedMailbox => Refusal.Conflict(

@@ -11,6 +11,17 @@ internal static class ScriptAddresses
         source.Contains((byte)'@') && SieveScript.Compile("", level, source, out _) is { } script
             ? script.Commands.SelectMany(Of) : [];
 
+    /// <summary>Returns where the script's redirects and notifications go, inside or outside the tenant.</summary>
+    public static string[] TargetsOf(SieveScript? script) =>
+        [.. (script?.Commands ?? []).SelectMany(TargetsOf).Distinct()];
+
+    private static IEnumerable<string> TargetsOf(SieveNode node) => node.Name is "redirect" or "notify"
+        ? Of(node).Concat((node.Tag("recipients")?.Value.Strings ?? [])
+                .Where(static text => text.IsConstant).Select(static text => SieveAddress.Parse(text.Text))
+                .OfType<string>())
+            .DefaultIfEmpty("a computed address")
+        : node.Block.SelectMany(TargetsOf);
+
     private static IEnumerable<string> Of(SieveNode node)
     {
         var texts = node.Arguments.SelectMany(static argument => argument.Strings)

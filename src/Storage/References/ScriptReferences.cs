@@ -1,6 +1,7 @@
 using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Shared;
+using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Storage.References;
 
@@ -11,15 +12,34 @@ internal static class ScriptReferences
 
     private const string Host = "the host";
 
-    private static async ValueTask<List<Script>> ListAsync(AddressScan scan)
+    private const string Person =
+        "(SELECT p.local_part || '@' || e.name FROM account p JOIN domain e ON e.id = p.domain WHERE p.id = ";
+
+    private const string Columns = $"x.tenant, x.name, x.content, {Person}x.set_by), {Person}x.activated_by)";
+
+    /// <param name="leftBehind">Gets the scripts that send mail away, and that a departing user has set up.</param>
+    private static async ValueTask<List<Script>> ListAsync(AddressScan scan, List<string>? leftBehind = null)
     {
-        var scripts = await scan.ListOfUsersAsync("sieve_script", "mailbox", "x.tenant, x.name, x.content", null, Read)
+        var scripts = await scan.ListOfUsersAsync("sieve_script", "mailbox", Columns, null, ReadOfUser)
             .ConfigureAwait(false);
         var shared = await scan.Session.ListAsync(
             $"SELECT CASE WHEN tenant = 0 THEN '{Host}' ELSE 'the tenant' END, mailbox, tenant, name, content "
             + "FROM sieve_script WHERE mailbox = 0 AND tenant IN ($1, $2)",
             Read, scan.Tenant, scan.Change.IsMove ? scan.Tenant : 0L).ConfigureAwait(false);
         return [.. scripts, .. shared.OfType<Script>()];
+
+        Script? ReadOfUser(ISqlRow row)
+        {
+            if (!scan.Change.IsRename && (scan.Affects(row.TextOrNull(5)) || scan.Affects(row.TextOrNull(6)))
+                && row.Text(0) is { Length: > 0 } holder && !scan.Affects(holder)
+                && ScriptAddresses.TargetsOf(SieveScript.Compile("", SieveLevel.User, row.Octets(4), out _))
+                    is [var target, .. var more])
+            {
+                leftBehind?.Add($"\"{row.Text(3)}\" of {holder} (to {target}{(more.Length > 0 ? " and more" : "")})");
+            }
+
+            return Read(row);
+        }
 
         Script? Read(ISqlRow row)
         {
@@ -39,7 +59,8 @@ internal static class ScriptReferences
 
     private static async ValueTask FindAsync(AddressScan scan, ReferenceReport report)
     {
-        var scripts = (await ListAsync(scan).ConfigureAwait(false))
+        List<string> leftBehind = [];
+        var scripts = (await ListAsync(scan, leftBehind).ConfigureAwait(false))
             .FindAll(script => script.Holder.Length > 0 && (report.IsForHost || script.Holder != Host));
         var effect = scan.Change.IsMove ? "They name an address of the other tenant, and are not changed. Check them."
             : scan.Change.KeepsAlias ? "They keep the old name. Edit them before you remove its alias."
@@ -49,6 +70,9 @@ internal static class ScriptReferences
         report.Add(
             new("rule", "Filter rules", "They follow the new name.", Follows: true),
             scripts.Where(static one => one.Rewritten is not null).Select(Name));
+        report.Add(
+            new("team-script", "Filters set up in other mailboxes", "They stay, and send mail away. Check them."),
+            leftBehind);
 
         string Name(Script script) => $"\"{script.Name}\" of {scan.NameOf(script.Holder, report)}";
     }

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
@@ -14,7 +15,7 @@ internal static class RemovedAccounts
         "UPDATE account SET removed = $2, removed_from = $3, removed_forwarding = (SELECT string_agg(t.target, $4 "
         + "ORDER BY t.position) FROM alias_target t WHERE t.domain = account.domain AND t.folded = account.folded), "
         + "domain = -domain, tenant = -tenant, folded = folded || '/' || id WHERE id = ANY ($1) "
-        + "RETURNING CASE WHEN removed_forwarding IS NOT NULL THEN folded END";
+        + $"RETURNING CASE WHEN removed_forwarding IS NOT NULL THEN folded END, id, {SetUpStore.Restrictions}";
 
     private const string Find =
         "SELECT id, -domain, local_part, removed_forwarding FROM account WHERE removed >= 0 AND removed_from = $1 "
@@ -34,18 +35,29 @@ internal static class RemovedAccounts
     public static async ValueTask HideAsync(
         ISqlSession session, DomainRecord domain, IEnumerable<long> accounts, long removed)
     {
+        List<(string? Forwarding, long Id, long Restrictions)> restricted = [];
         foreach (var batch in accounts.Chunk(DirectoryInserts.BatchRows))
         {
             var hidden = await session.ListAsync(
-                Hide, static row => row.TextOrNull(0), batch, removed, Folded.Domain(domain.Name), "\n")
-                .ConfigureAwait(false);
-            string[] forwarding = [.. hidden.OfType<string>().Select(static name => name[..name.LastIndexOf('/')])];
+                Hide, static row => (Forwarding: row.TextOrNull(0), Id: row.Number(1), Restrictions: row.Number(2)),
+                batch, removed, Folded.Domain(domain.Name), "\n").ConfigureAwait(false);
+            restricted.AddRange(hidden.Where(static one => one.Restrictions != 0));
+            string[] forwarding =
+            [
+                .. hidden.Select(static one => one.Forwarding).OfType<string>()
+                    .Select(static name => name[..name.LastIndexOf('/')]),
+            ];
             foreach (var table in forwarding.Length > 0 ? (string[])["alias_target", "alias"] : [])
             {
                 _ = await session.RunAsync(
                     $"DELETE FROM {table} WHERE domain = $1 AND folded = ANY ($2)", domain.Id.Value, forwarding)
                     .ConfigureAwait(false);
             }
+        }
+
+        foreach (var same in restricted.GroupBy(static one => one.Restrictions, static one => one.Id))
+        {
+            await SetUpStore.KeepStoppedAsync(session, domain.Tenant, new(same.Key), [.. same]).ConfigureAwait(false);
         }
     }
 

@@ -59,7 +59,7 @@ public sealed class PostgresGrantTests() : StoreSuite(new PostgresEngine())
         Assert.Empty(await SharedWithBobAsync());
 
         Task<GrantOutcome> WithdrawAsync(string name) =>
-            store.SetRightsAsync(alice, [Folders[0], SharedPart.Folder(name)], Bob, AccessRights.None, Token);
+            store.SetRightsAsync(alice, [Folders[0], SharedPart.Folder(name)], Bob, AccessRights.None, default, Token);
     }
 
     [Fact]

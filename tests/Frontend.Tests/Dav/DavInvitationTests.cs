@@ -1,3 +1,4 @@
+using MailCluster.Shared.Sharing;
 using Xunit;
 using static MailCluster.Frontend.Tests.Dav.DavClient;
 
@@ -36,6 +37,28 @@ public sealed class DavInvitationTests(DavNode node)
         async Task<string> ChooseAsync(string href) =>
             (await bob.SetAsync(inbox, $"<C:{Choice}><href>{href}</href></C:{Choice}>")).StatusOf(Choice);
         async Task<string> ChosenAsync() => (await bob.FindAsync(inbox, $"<C:{Choice}/>"))[Choice];
+    }
+
+    [Fact]
+    public async Task A_writer_cancels_with_the_owners_right_to_a_group_and_needs_the_owners_switch()
+    {
+        using var ann = await node.NewUserAsync();
+        using var bob = await node.NewUserAsync();
+        using var cat = await node.NewUserAsync();
+        var (address, members) = ("directors@example.org", new[] { ann.Address, cat.Address });
+        await node.AdminAsync(
+            "POST", "tenants/ours/groups", new { name = "Directors", members, address, writers = "members" });
+        var shared = await node.ShareAsync(ann.Calendar, bob, AccessRights.Writer);
+        await ann.PutAsync(
+            $"{ann.Calendar}m.ics", Meeting(ann, cat, "Plan").Replace(cat.Address, address, StringComparison.Ordinal));
+        await WaitForAsync(cat, $"{cat.Calendar}m.ics", "SUMMARY:Plan");
+
+        Assert.Equal(204, (await bob.SendAsync("DELETE", $"{shared}m.ics")).Status);
+
+        await WaitForAsync(cat, $"{cat.Calendar}m.ics", "STATUS:CANCELLED");
+        await node.AdminAsync("PATCH", $"users/{ann.Address}/switches", new { off = (string[])["dav"] });
+        Assert.Equal(403, (await bob.SendAsync("PUT", $"{shared}n.ics", Event("n"))).Status);
+        Assert.Empty(await bob.SharesAsync());
     }
 
     [Fact]

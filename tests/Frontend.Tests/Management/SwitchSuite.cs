@@ -25,7 +25,7 @@ public sealed class SqliteSwitchTests(SqliteNode node) : SwitchSuite(node);
 public sealed class PostgresSwitchTests(PostgresNode node) : SwitchSuite(node);
 
 /// <summary>Tests the switches, and the containment of a stolen account, which turns them all off.</summary>
-public abstract class SwitchSuite(ManagedNode node)
+public abstract partial class SwitchSuite(ManagedNode node)
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -142,12 +142,12 @@ public abstract class SwitchSuite(ManagedNode node)
         await node.OkAsync($"user contain bob@{d} --remove-queued");
     }
 
-    private static async Task SendAsync(SmtpClient client, string from, string to)
+    private static async Task SendAsync(SmtpClient client, string from, string to, string? sender = null)
     {
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
         message.From.Add(MailboxAddress.Parse(from));
         message.To.Add(MailboxAddress.Parse(to));
-        await client.SendAsync(message, Cancelled);
+        await client.SendAsync(message, MailboxAddress.Parse(sender ?? from), message.To.Mailboxes, Cancelled);
     }
 
     /// <summary>Mail to the subdomain "far" stays in the queue.</summary>
@@ -164,10 +164,10 @@ public abstract class SwitchSuite(ManagedNode node)
     private async Task SetScriptAsync(string d, string script) => Assert.Null(await node.Service<SieveOperations>()
         .PutAsync(Caller.Host, new($"ann@{d}"), "main", new(script, Activate: true), null, Cancelled));
 
-    private async Task ReceiveAsync(string d)
+    private async Task ReceiveAsync(string d, string user = "ann")
     {
         using var client = await ConnectAsync<SmtpClient>("gateway", null);
-        await SendAsync(client, $"customer@far.{d}", $"ann@{d}");
+        await SendAsync(client, $"customer@far.{d}", $"{user}@{d}");
     }
 
     private async Task WaitForMessagesAsync(string d, int count, string user = "ann")

@@ -78,6 +78,18 @@ public sealed class MemberSendingTests(TeamNode node) : IClassFixture<TeamNode>
         Assert.Single(far.Taken);
     }
 
+    [Fact]
+    public void A_script_that_a_member_stores_by_ManageSieve_has_the_members_switches()
+    {
+        node.AddTeam("filter.test");
+        node.Api.Call("PATCH", "users/ann@filter.test/switches", new { off = (string[])["outside-forwarding"] });
+        node.Api.ActivateScript("info@filter.test*ann@filter.test", "redirect \"ann@private.test\";");
+
+        node.Api.Receive("info@filter.test", "From: someone@first.test\r\n\r\nbody\r\n");
+
+        node.Api.AwaitTrace("info@filter.test", "forwarding to outside addresses is turned off");
+    }
+
     private (string Subject, MessageFlags Flags)[] SentFolder(string domain) =>
         node.Read(new SaslMechanismPlain($"info@{domain}*ann@{domain}", TeamNode.Password), isSent: true);
 

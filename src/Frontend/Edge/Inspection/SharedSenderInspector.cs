@@ -4,12 +4,13 @@ using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Frontend.Edge.Inspection;
 
 /// <summary>
 /// Finds the shared mailbox as which a member sends a message, for the trace and the copy in its Sent folder. It
-/// refuses nothing; <see cref="AuthorInspector"/> does that.
+/// refuses only an author whose sending is turned off. <see cref="AuthorInspector"/> checks the right to the address.
 /// </summary>
 internal sealed class SharedSenderInspector(RecipientRoutes routes, SubmissionPolicy sending) : IMessageInspector
 {
@@ -30,10 +31,20 @@ internal sealed class SharedSenderInspector(RecipientRoutes routes, SubmissionPo
 
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)
     {
-        if (await MessageAuthors.ReadAsync(message.Octets, cancellationToken).ConfigureAwait(false) is [var author]
+        var authors = await MessageAuthors.ReadAsync(message.Octets, cancellationToken).ConfigureAwait(false);
+        foreach (var address in authors ?? [])
+        {
+            if (!await routes.MaySendAsAsync(message.Envelope.User!, address).ConfigureAwait(false))
+            {
+                return new InspectionVerdict.Refuse(SmtpReplies.SendingOff.Value);
+            }
+        }
+
+        if (authors is [var author]
             && await routes.FindSharedSenderAsync(author, message.Envelope.User!).ConfigureAwait(false) is { } mailbox)
         {
             (sending.SentAs, sending.SharedMailbox) = (author, mailbox);
+            message.Findings.Submitter = message.Findings.Submitter?.In(mailbox.Id);
         }
 
         return InspectionVerdict.Pass.Unchanged;
