@@ -21,6 +21,7 @@ COPY src/Calendars/MailCluster.Calendars.csproj src/Calendars/
 COPY src/Objects/MailCluster.Objects.csproj src/Objects/
 COPY src/Dav/MailCluster.Dav.csproj src/Dav/
 COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/
+COPY src/Intake/MailCluster.Intake.csproj src/Intake/
 COPY src/Admin/MailCluster.Admin.csproj src/Admin/
 COPY src/Import/MailCluster.Import.csproj src/Import/
 COPY src/Web/MailCluster.Web.csproj src/Web/

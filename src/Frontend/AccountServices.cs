@@ -1,10 +1,15 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Cluster;
-using MailCluster.Frontend.Edge.JunkControl;
+using MailCluster.Frontend.Options;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Lookups;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Feedback;
@@ -12,9 +17,37 @@ using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Frontend;
 
-/// <summary>Builds the account directory, and lists the caches that its lookups fill in a cluster.</summary>
+/// <summary>Registers accounts and limits, and lists the caches that account lookups fill in a cluster.</summary>
 internal static class AccountServices
 {
+    public static void AddAccounts(this IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
+    {
+        services.AddSingleton(new AccountOptions
+        {
+            Iterations = options.Accounts.ScramIterations,
+            Realms = options.Accounts.RealmMap,
+            NameLifetime = ChangeTopic.CacheLifetime,
+            ForwardsElsewhere = true,
+            DecoySecret = cluster?.Database.Secret ?? [],
+            PasswordCacheEntries = Math.Max(options.Accounts.MaxCachedLogons, 1),
+            PasswordLifetime = options.Accounts.MaxCachedLogons == 0 ? TimeSpan.Zero : new AccountOptions()
+                .PasswordLifetime,
+        });
+        services.AddSingleton<AccountMetrics>().AddSingleton(Directory);
+        services.AddDirectories(options.Directories);
+        services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
+        services.AddSingleton(new SourceLimitOptions
+        {
+            HashSecret = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+            Logons = Composition.LogonLimitsOf(options.Accounts),
+            // On a single node, a late answer only means that the CPU is busy, which is no reason to refuse a client.
+            AskDeadline = cluster is null ? TimeSpan.FromSeconds(30) : new SourceLimitOptions().AskDeadline,
+        });
+        services.AddSingleton<LimitsMetrics>().AddSingleton(provider => new SourceLimits(
+            provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<SourceLimitOptions>(),
+            provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
+    }
+
     public static AccountDirectory Directory(IServiceProvider node) => new(
         node.GetRequiredService<IDirectoryStore>(), Lookup(node),
         node.GetRequiredService<AccountOptions>(), node.GetRequiredService<TimeProvider>(),

@@ -22,15 +22,6 @@ internal static class AcmeServices
         }
     }
 
-    /// <summary>The result does not cache, because administrators check right after publishing a record.</summary>
-    private static DnsLookup UncachedDns(IServiceProvider provider) => new(
-        provider.GetRequiredService<DnsOptions>() with
-        {
-            LifetimeMin = default, LifetimeMax = default, NegativeLifetimeMax = default, FailureLifetime = default,
-            AnswersMax = 2,
-        },
-        provider.GetRequiredService<DnsMetrics>(), provider.GetRequiredService<TimeProvider>());
-
     private static void Add(IServiceCollection services, AcmeSettings settings)
     {
         var options = settings.Options;
@@ -46,7 +37,7 @@ internal static class AcmeServices
                 provider.GetRequiredService<IDnsLookup>(), provider.GetRequiredService<RouteOptions>(), authorities,
                 provider.GetRequiredService<TimeProvider>()).CreateHandler()));
         services.AddSingleton(provider => new NameChecker(
-            UncachedDns(provider), provider.GetRequiredService<CertificateSubjects>(), settings,
+            RemoteMail.UncachedDns(provider), provider.GetRequiredService<CertificateSubjects>(), settings,
             provider.GetRequiredService<CertificateCache>().HasFile, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<OrderSteps>().AddSingleton<CertificateSteps>().AddSingleton<CertificateWorker>()
             .AddSingleton<RenewalInformation>();

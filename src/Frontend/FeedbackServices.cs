@@ -1,6 +1,6 @@
 using MailCluster.Actors.Feedback;
 using MailCluster.Admin.Feedback;
-using MailCluster.Frontend.Edge.Inspection;
+using MailCluster.Intake.Inspection;
 using MailCluster.Storage.Stores.Feedback;
 
 namespace MailCluster.Frontend;

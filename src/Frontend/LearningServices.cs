@@ -2,7 +2,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Learning;
 using MailCluster.Frontend.Edge.Inspection;
-using MailCluster.Frontend.Edge.JunkControl;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Frontend;

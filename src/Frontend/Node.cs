@@ -13,7 +13,6 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Nodes;
-using MailCluster.Admin.SingleSignOn;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
@@ -22,6 +21,7 @@ using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using MailCluster.Storage.Stores.SingleSignOn;
@@ -45,7 +45,7 @@ internal sealed partial class ReadyJson : JsonSerializerContext;
 /// <param name="http">Kestrel's listeners, for HTTP and for links between nodes.</param>
 internal sealed class Node(
     MailClusterOptions options, Foundation foundation, IMailStore store, ClusterNode? cluster, WebApplication app,
-    List<(string Binding, ListenOptions Options)> http) : IAsyncDisposable
+    IServiceCollection registrations, List<(string Binding, ListenOptions Options)> http) : IAsyncDisposable
 {
     private MailEdges? _edges;
     private JobRunner? _jobs;
@@ -55,6 +55,8 @@ internal sealed class Node(
     public IMailStore Store => store;
 
     public IServiceProvider Services => app.Services;
+
+    public IServiceCollection Registrations => registrations;
 
     public ILoggerFactory Loggers => foundation.Loggers;
 

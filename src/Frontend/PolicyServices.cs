@@ -1,9 +1,10 @@
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Sending;
 using MailCluster.Admin.Quarantine;
-using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Remote.RelayDomains;
 using MailCluster.Storage.Stores;
@@ -18,7 +19,8 @@ internal static class PolicyServices
         services.AddSingleton(new Reloadable<DnsListOptions>(options.DnsLists))
             .AddSingleton(new Reloadable<GreylistOptions>(options.Greylisting)).AddSingleton(options.HeldJunk);
         services.AddSingleton<GreylistStore>().AddSingleton<SenderListStore>().AddSingleton<QuarantineStore>();
-        services.AddSingleton<PolicyMetrics>().AddSingleton<QuarantineSize>().AddSingleton<QuarantineRows>();
+        services.AddSingleton<ISenderLists>(static provider => provider.GetRequiredService<SenderListStore>());
+        services.AddSingleton<PolicyMetrics>().AddSingleton<QuarantineRows>();
         services.AddSingleton<DnsLists>().AddSingleton<Greylist>().AddSingleton<ListOwners>();
         services.AddSingleton<RecipientProbe>().AddSingleton<RelayRecipients>();
         services.AddSingleton<RecipientChecks>().AddSingleton<JunkSorter>().AddSingleton<SortedDelivery>();

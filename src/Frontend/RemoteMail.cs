@@ -4,7 +4,6 @@ using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
@@ -13,10 +12,10 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Feedback;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.Inspection;
 using MailCluster.Remote;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.OAuth;
@@ -55,14 +54,8 @@ internal static class RemoteMail
         ImmutableArray<string> ownNames =
             [hostName, DomainName.ToAscii(options.Node.Name), .. mail.Exchangers.Select(DomainName.ToAscii)];
         var authorities = Authorities(mail.AuthorityFile);
-        services.AddSingleton(mail.Queue).AddSingleton<OutboundMetrics>().AddSingleton<SenderStatusCheck>();
-        services.AddSingleton(provider => new OutboundTells(provider.GetService<EntityRelay>()));
+        services.AddSingleton(mail.Queue).AddSingleton<SenderStatusCheck>();
         services.AddSingleton(new SenderRewriting([ForwardingSecret(options, cluster)]));
-        services.AddSingleton(provider => new SenderReports(
-            provider.GetRequiredService<RecipientRoutes>(), provider.GetRequiredService<IMailStore>().Bodies,
-            provider.GetRequiredService<ISpoolStore>(), hostName, mail.Queue,
-            provider.GetRequiredService<OutboundMetrics>(), provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILoggerFactory>()) { Owners = provider.GetRequiredService<MailboxOwners>() });
 
         services.AddSingleton(new DnsOptions { Servers = mail.Resolvers, Trust = mail.ResolverTrust })
             .AddSingleton<DnsMetrics>().AddSingleton<IDnsLookup, DnsLookup>().AddSingleton<ClientNames>();
@@ -112,8 +105,8 @@ internal static class RemoteMail
             provider.GetRequiredService<SenderStatusCheck>(), provider.GetRequiredService<ForwardingBudgets>(),
             provider.GetRequiredService<UnbouncedMail>(), provider.GetService<TrialRestore>()));
         services.AddSingleton<UnsentMailWatch>();
-        services.AddSingleton<AutoResponder>().AddSingleton<DeliveryAnswers>();
-        services.AddSingleton(RecordsOf).AddSingleton(_ => HostsOf(options));
+        services.AddSingleton(node => new DomainRecords(UncachedDns(node), node.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(_ => HostsOf(options));
     }
 
     /// <summary>The name that the node gives in EHLO, with A-labels.</summary>
@@ -124,16 +117,13 @@ internal static class RemoteMail
     public static MailHosts HostsOf(MailClusterOptions options) => PublicServices.HostsOf(options);
 
     /// <summary>Disables DNS caching, because administrators check again right after publishing a record.</summary>
-    private static DomainRecords RecordsOf(IServiceProvider provider)
-    {
-        var time = provider.GetRequiredService<TimeProvider>();
-        var options = provider.GetRequiredService<DnsOptions>() with
+    public static DnsLookup UncachedDns(IServiceProvider provider) => new(
+        provider.GetRequiredService<DnsOptions>() with
         {
             LifetimeMin = default, LifetimeMax = default, NegativeLifetimeMax = default, FailureLifetime = default,
             AnswersMax = 2,
-        };
-        return new(new DnsLookup(options, provider.GetRequiredService<DnsMetrics>(), time), time);
-    }
+        },
+        provider.GetRequiredService<DnsMetrics>(), provider.GetRequiredService<TimeProvider>());
 
     /// <summary>
     /// Returns the addresses at which this node listens on the outbound port. On the machine's other addresses, that

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Calendars.Scheduling;
+using MailCluster.Intake;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend;
@@ -11,7 +12,7 @@ internal static class SchedulingServices
 {
     public static void AddScheduling(this IServiceCollection services)
     {
-        services.AddSingleton<SchedulingMetrics>().AddSingleton<SpooledInvitations>().AddSingleton<CalendarUsers>();
+        services.AddSingleton<CalendarUsers>();
         services.AddSingleton<IAliasLookup, AliasLookup>().AddSingleton<ICollectionMailer, CollectionMailer>();
         services.AddSingleton(CreateReceiver);
         services.AddSingleton<Func<IInvitationReceiver>>(provider => provider.GetRequiredService<IInvitationReceiver>);

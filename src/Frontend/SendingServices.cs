@@ -1,10 +1,7 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
-using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Pools;
@@ -13,7 +10,6 @@ using MailCluster.Remote;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
-using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Feedback;
 
@@ -25,7 +21,7 @@ internal static class SendingServices
     /// <summary>Call it after the listeners are registered, so that delegated transfers end before the drain.</summary>
     public static void AddSending(this IServiceCollection services, MailClusterOptions options)
     {
-        services.AddSingleton<SendingMetrics>().AddSingleton<SendingStore>().AddSingleton<SendingPolicy>();
+        services.AddSingleton<SendingStore>();
         services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
         services.AddSingleton(provider => new RecipientLimits(
             provider.GetRequiredService<SendingPolicy>(), provider.GetRequiredService<IOutboundStore>(),
@@ -34,8 +30,7 @@ internal static class SendingServices
             Stopped = options.Reports.HoldAfter is null ? null : provider.GetRequiredService<ComplaintStore>().Held,
         });
         services.AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
-        services.AddSingleton<MailboxOwners>().AddSingleton<ForwardingBudgets>().AddSingleton<LimitNotices>();
-        services.AddSingleton<UnbouncedMail>().AddSingleton(Senders);
+        services.AddSingleton<UnbouncedMail>().AddSingleton<ForwardingBudgets>();
         services.AddSingleton(provider => new LocalAddresses(
             options.Outbound.SourceNetworks, provider.GetRequiredService<TimeProvider>()));
         services.AddKeyedSingleton<INodeAnswerer, SourceAddressAnswerer>(SourceAddressAnswerer.Kind);
@@ -43,8 +38,7 @@ internal static class SendingServices
             options.Smtp.SenderChecks.Name ?? options.Outbound.HostName ?? options.Node.Name,
             provider.GetRequiredService<IDnsLookup>(), provider.GetRequiredService<SendingMetrics>(),
             provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton(Routes).AddSingleton(Rows).AddSingleton<IOutgoingMail>(Outgoing)
-            .AddSingleton<IRemoteTransport>(Transport);
+        services.AddSingleton<IOutgoingMail>(Outgoing).AddSingleton<IRemoteTransport>(Transport);
         if (options.Outbound.IsOn && options.Store.Kind == StoreKind.PostgreSql)
         {
             services.AddHostedService(static provider => new DelegationDrain(new DelegatedTransfers(
@@ -56,29 +50,6 @@ internal static class SendingServices
 
     private static ILogger LogOf(IServiceProvider provider) =>
         provider.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Outbound");
-
-    private static ForwardedSenders Senders(IServiceProvider provider) =>
-        new(provider.GetRequiredService<SenderRewriting>(), provider.GetRequiredService<AccountDirectory>())
-        {
-            Upgrade = provider.GetRequiredService<ClusterUpgrade>(),
-        };
-
-    private static RecipientRoutes Routes(IServiceProvider provider) => new(
-        provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<ForwardedSenders>(),
-        provider.GetRequiredService<TimeProvider>())
-    {
-        Policy = provider.GetRequiredService<SendingPolicy>(),
-        Members = provider.GetRequiredService<Delegations>(),
-        Border = new(provider.GetRequiredService<AccountDirectory>(), provider.GetRequiredService<SenderListStore>()),
-    };
-
-    private static ElsewhereRows Rows(IServiceProvider provider) => new(
-        provider.GetRequiredService<ISpoolStore>(), provider.GetRequiredService<OutboundTells>(),
-        provider.GetRequiredService<OutboundOptions>(), provider.GetRequiredService<OutboundMetrics>(),
-        provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>())
-    {
-        Limits = provider.GetRequiredService<RecipientLimits>(),
-    };
 
     private static OutgoingMail Outgoing(IServiceProvider provider) => new OutgoingMail(
         provider.GetRequiredService<IBodyStore>(), provider.GetRequiredService<ISigningKeyStore>(),

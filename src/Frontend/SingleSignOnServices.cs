@@ -1,7 +1,9 @@
+using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Scim;
 using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Web;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Storage.Stores.SingleSignOn;
 
 namespace MailCluster.Frontend;
@@ -16,7 +18,9 @@ internal static class SingleSignOnServices
             DeniedNetworks = [.. options.SingleSignOn.DeniedNetworks, .. options.Webhooks.DeniedNetworks],
         });
         services.AddSingleton<ProviderUse>().AddSingleton<ProviderMetrics>().AddSingleton<ProviderClients>();
-        services.AddSingleton<SubjectLinks>().AddSingleton<TokenLogins>().AddSingleton<ProviderLogins>();
+        services.AddSingleton<SubjectLinks>().AddSingleton<ProviderLogins>();
+        services.AddSingleton(static node => ActivatorUtilities.CreateInstance<TokenLogins>(
+            node, (Predicate<string>)node.GetRequiredService<PublicEndpoints>().IsProviders));
 
         // A node loads the token library only at its first login with a token.
         services.AddSingleton<Func<TokenLogins>>(static provider => provider.GetRequiredService<TokenLogins>);

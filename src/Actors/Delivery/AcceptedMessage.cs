@@ -49,25 +49,13 @@ public sealed record AcceptedMessage(
     /// <summary>The shared mailbox as which a member sends the message, or null.</summary>
     internal AccountRecord? SharedSender { get; init; }
 
+    internal bool IsCalendarOnly => (Traits & MessageTraits.CalendarOnly) != 0;
+
     /// <summary>Returns the operation that stores the body, once for all mailboxes.</summary>
     public StoreOperation.InsertBody Content() => new(Body, Head, Octets, Chunks);
 
     /// <summary>True if any recipient resolves to a remote address.</summary>
-    public bool GoesElsewhere
-    {
-        get
-        {
-            foreach (var recipient in Envelope.Recipients)
-            {
-                if (!recipient.Elsewhere.IsEmpty)
-                {
-                    return true;
-                }
-            }
-
-            return false;
-        }
-    }
+    public bool GoesElsewhere => Envelope.Recipients.Any(static to => !to.Elsewhere.IsEmpty);
 
     /// <summary>Returns the message with users' forwarding addresses replaced by those users' own mailboxes.</summary>
     public AcceptedMessage WithoutUserForwards() => this with

@@ -24,11 +24,9 @@ internal readonly record struct DirectEnd(CommitOutcome Outcome, ImmutableArray<
 /// mailbox.
 /// </summary>
 internal sealed class DirectDelivery(
-    MailboxRegion region, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics, ILogger log)
+    MailboxRegion region, LocalCopies? fields, DeliveryOptions options, TimeProvider time, DeliveryMetrics metrics,
+    ILogger log)
 {
-    /// <summary>Must be set if a command can have <see cref="MailboxCommand.Deliver.Fields"/>.</summary>
-    public LocalCopies? Copies { get; set; }
-
     /// <summary>
     /// Returns whether this node owns all the mailboxes. Only then can a single commit deliver to them.
     /// </summary>
@@ -126,7 +124,7 @@ internal sealed class DirectDelivery(
         TimeSpan timeout)
     {
         var (own, copies) =
-            command.Fields is null ? (command, []) : Copies!.CopyAll(command, body.Head.Span, mailboxes);
+            command.Fields is null ? (command, []) : fields!.CopyAll(command, body.Head.Span, mailboxes);
         var delivery = new Deliver(region, mailboxes, body, own, copies);
         delivery.Begin();
         using var deadline = time.CreateTimer(

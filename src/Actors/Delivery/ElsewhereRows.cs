@@ -60,7 +60,7 @@ public sealed class ElsewhereRows(
                     sender, target.Address, envelope.Body, envelope.SmtpUtf8, envelope.User?.Address)
                 {
                     Wishes = DsnOptionsOf(envelope, to, target),
-                    Others = Spool.OthersOf(
+                    Others = MailPlanner.OthersOf(
                         ways.Select(static far => new OtherRecipient(far.ForwardedBy ?? far.Address))),
                     Origin = origin,
                 },
@@ -93,27 +93,27 @@ public sealed class ElsewhereRows(
     /// <summary>Returns whether the row counts against the limits of the user who has submitted it.</summary>
     internal static bool IsOwn(SpoolRow row) => row.Remote?.Clearance?.Charge.Kind == ChargeKind.OwnLimit;
 
-    /// <summary>Returns the same rows, with the user's own held because the store has refused the counts.</summary>
+    /// <summary>Returns a message's rows, with the user's own held because the store has refused the counts.</summary>
     internal async ValueTask<ImmutableArray<SpoolRow>> HoldAsync(
-        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> refused) => Hold(
-        message, rows,
-        Limits is null ? HeldForUser
-        : await Limits.IsStoppedAsync(message.Origin.User) ? HeldForComplaints
-        : await Limits.ExplainAsync(refused, rows.Count(IsOwn)) == SendingLimit.TenantRecipients ? HeldForTenant
-        : HeldForUser);
-
-    private ImmutableArray<SpoolRow> Hold(AcceptedMessage message, ImmutableArray<SpoolRow> rows, string reason)
+        ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> refused)
     {
-        var count = rows.Count(IsOwn);
+        if (rows.FirstOrDefault(IsOwn) is not { } first)
+        {
+            return rows;
+        }
+
+        var (count, user) = (rows.Count(IsOwn), first.Envelope.AuthenticatedUser ?? "");
+        var reason = Limits is null ? HeldForUser
+            : await Limits.IsStoppedAsync(first.Envelope.Origin!.User) ? HeldForComplaints
+            : await Limits.ExplainAsync(refused, count) == SendingLimit.TenantRecipients ? HeldForTenant : HeldForUser;
         metrics.Held(count);
-        var user = message.Envelope.User?.Address ?? "";
         if (reason == HeldForTenant)
         {
-            SendingLog.TenantHeld(_log, user, message.Body.Value, count);
+            SendingLog.TenantHeld(_log, user, first.Body.Value, count);
         }
         else
         {
-            OutboundLog.Held(_log, user, message.Body.Value, count);
+            OutboundLog.Held(_log, user, first.Body.Value, count);
         }
 
         return
@@ -132,7 +132,7 @@ public sealed class ElsewhereRows(
     /// <summary>A forwarded copy names its original recipient (RFC 3461 §5.2.1).</summary>
     private static ReportWishes DsnOptionsOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
     {
-        var dsnOptions = Spool.DsnOptionsOfCopy(envelope, to);
+        var dsnOptions = MailPlanner.DsnOptionsOfCopy(envelope, to);
         return target.ForwardedBy is null || dsnOptions.OriginalRecipient is not null
             ? dsnOptions : dsnOptions with { OriginalRecipient = $"rfc822;{TraceHeaders.AddressOf(to.Path)}" };
     }

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
-using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
@@ -13,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>
-/// Performs the final commit of a message. Normally the node that owns all its mailboxes, this one or another, writes
+/// Step 4 of accepting mail: commits a plan. Normally the node that owns all its mailboxes, this one or another, writes
 /// the body and one row per mailbox in one atomic write batch. If there is no such node, or a mailbox does not respond
 /// in time, one write batch writes the body and its spool rows instead. The verdict always comes from the outcome of a
 /// write batch: a timeout can cancel a mailbox's contribution, but never decides a commit.
@@ -46,7 +44,7 @@ public sealed partial class MessageAcceptor
         DeliveryAnswers? answers = null)
     {
         _answers = answers;
-        _direct = new DirectDelivery(region, options, time, metrics, log.CreateLogger("MailCluster.Delivery"));
+        _direct = new(region, spool.Features?.Copies, options, time, metrics, log.CreateLogger("MailCluster.Delivery"));
         _forwarded = region.Relay is { } relay ? new ForwardedDelivery(_direct, relay, bodies, options, metrics) : null;
         _spool = spool;
         _options = options;
@@ -54,24 +52,6 @@ public sealed partial class MessageAcceptor
         _metrics = metrics;
         _trace = trace;
     }
-
-    /// <summary>If null, no Sieve script runs before the commit.</summary>
-    internal DeliveryFilters? Filters { get; init; }
-
-    /// <summary>Adds the subject of a committed message to the trace. If null, none is recorded.</summary>
-    internal Func<AcceptedMessage, ValueTask>? RecordSubject { get; init; }
-
-    /// <summary>If null, every mailbox takes deliveries.</summary>
-    internal HeldMailboxes? Held { get; init; }
-
-    /// <summary>If null, no tenant gets archive copies.</summary>
-    internal ArchiveCopies? Archive { get; init; }
-
-    /// <summary>If null, no shared mailbox gets copies of its sent mail.</summary>
-    internal SentCopies? Sent { get; init; }
-
-    /// <summary>If null, local copies get no delivery fields.</summary>
-    internal LocalCopies? Copies { get => _direct.Copies; init => _direct.Copies = value; }
 
     /// <summary>
     /// Commits the message. A recipient that was removed after RCPT is bounced, logged and counted, and the others get
@@ -84,37 +64,20 @@ public sealed partial class MessageAcceptor
     public async ValueTask<AcceptVerdict> AcceptAsync(
         AcceptedMessage message, TimeSpan acknowledgementDelay, CancellationToken hurry)
     {
-        var (since, received) = (_time.GetTimestamp(), message);
-        var timeout = _options.PatienceWithin(acknowledgementDelay);
-        message = (message.Traits & MessageTraits.Junk) != 0 ? message.WithoutUserForwards() : message;
-        var mailboxes = message.Mailboxes();
-        var command = new MailboxCommand.Deliver(
-            message.Body, checked((uint)message.Octets), message.WireOctets, message.Traits);
-        var (verdict, isSpooled) = (AcceptVerdict.Unavailable, false);
-
-        // If any recipient is remote or held, one write batch spools the copies for all recipients.
-        var isHeld = Held is not null && await Held.MayContainAnyAsync(mailboxes);
-        var isOurs = !isHeld && !message.GoesElsewhere && message.ExtraRows.IsEmpty;
-        var filtered = isOurs && Filters?.MayFilter(mailboxes) == true
-            ? await Filters.DecideAsync(message, command, mailboxes) : null;
-        if (filtered?.Refusal is { } refusal)
+        var since = _time.GetTimestamp();
+        var plan = await _spool.Planner.PlanAsync(message);
+        if (plan.Filtered?.Refusal is { } refusal)
         {
-            received.Refusal = refusal;
+            message.Refusal = refusal;
             return AcceptVerdict.Refused;
         }
 
-        message = message.SharedSender is { CopiesSent: true } ? await WithSentCopyAsync(message) : message;
-        var archive = Archive is { MayBeUsed: true } ? await Archive.PlanAsync(received) : null;
-        message = archive is null ? message : message with { ExtraRows = [.. message.ExtraRows, .. archive.Rows] };
-
-        // The spool applies a calendar part, on the node that owns the mailbox.
-        isOurs &= filtered != FilterDecision.ToSpool && (message.Traits & MessageTraits.Scheduling) == 0;
-        command = filtered?.Filings is { } filings ? command with { Filings = filings } : command;
-        using var direct = !isOurs || !message.ExtraRows.IsEmpty ? null
-            : Copies is null ? new(message.Content(), command) : await Copies.PrepareAsync(message, command, mailboxes);
-        (var body, command, _) = direct.GetValueOrDefault();
+        using var direct = plan.Direct;
+        var (body, command, _) = direct.GetValueOrDefault();
+        var (verdict, isSpooled, mailboxes) = (AcceptVerdict.Unavailable, true, plan.Mailboxes);
         if (direct is not null && _direct.IsHome(mailboxes))
         {
+            var timeout = _options.PatienceWithin(acknowledgementDelay);
             var end = await _direct.DeliverAsync(body, command, mailboxes, timeout, message.Span);
             isSpooled = end is { Outcome: CommitOutcome.Refused, Mailboxes.IsEmpty: false };
             verdict = isSpooled ? await SpoolAsync(end.Mailboxes) : VerdictOf(end.Outcome);
@@ -136,32 +99,40 @@ public sealed partial class MessageAcceptor
         }
         else
         {
-            isSpooled = true;
             verdict = await SpoolAsync(mailboxes);
         }
 
         _metrics.Ended(verdict, isSpooled, _time.GetElapsedTime(since));
         if (verdict == AcceptVerdict.Committed)
         {
-            await TellAsync(archive is null ? message : Archived(message, archive), isSpooled, mailboxes, filtered);
+            await FollowUpAsync(plan with { Mailboxes = mailboxes }, isSpooled);
         }
 
         return verdict;
 
-        ValueTask<AcceptVerdict> SpoolAsync(ImmutableArray<MailboxId> left) =>
-            _spool.AcceptAsync(message, left, since, isHeld ? TimeSpan.Zero : acknowledgementDelay, hurry);
+        ValueTask<AcceptVerdict> SpoolAsync(ImmutableArray<MailboxId> left) => _spool.AcceptAsync(
+            plan with { Mailboxes = left }, since, plan.IsHeld ? TimeSpan.Zero : acknowledgementDelay, hurry);
     }
 
-    private async ValueTask<AcceptedMessage> WithSentCopyAsync(AcceptedMessage message) =>
-        Sent is not null && await Sent.PlanAsync(message, message.SharedSender!) is { } row
-            ? message with { ExtraRows = message.ExtraRows.Add(row) } : message;
-
-    /// <summary>Starts the delivery of the archive copies, and returns the message without them.</summary>
-    private AcceptedMessage Archived(AcceptedMessage message, ArchivePlan archive)
+    /// <summary>Starts the archive and sent copies of a committed plan, and records its Message-ID.</summary>
+    internal void Committed(MailPlan plan)
     {
-        Archive!.Committed(archive);
-        _spool.Committed(archive.Rows);
-        return message with { ExtraRows = message.ExtraRows[..^archive.Rows.Length] };
+        if (plan.Archive is { } archive)
+        {
+            _spool.Features!.Archive.Committed(archive);
+            _spool.Committed(archive.Rows);
+        }
+
+        if (plan.Message.ExtraRows is [.., { IsSentCopy: true } sent])
+        {
+            _spool.Committed([sent]);
+        }
+
+        if (_trace is { IsOn: true } && !plan.Message.IsCalendarOnly
+            && MessageIdText.FromMessage(plan.Message.Head.Span) is { Length: > 0 } id)
+        {
+            _trace.Add(new TraceEvent(default, TraceKind.MessageId, plan.Message.Body, Reason: id));
+        }
     }
 
     /// <summary>
@@ -188,48 +159,25 @@ public sealed partial class MessageAcceptor
         return (verdict, true);
     }
 
-    private async ValueTask TellAsync(
-        AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes, FilterDecision? filtered)
+    private async ValueTask FollowUpAsync(MailPlan plan, bool isSpooled)
     {
-        if (message.ExtraRows is [.., { IsSentCopy: true } sent])
+        Committed(plan);
+        if (!isSpooled && plan.Filtered is { } filtered)
         {
-            _spool.Committed([sent]);
+            _spool.Features!.Filters.Committed(filtered);
         }
 
-        if (!isSpooled && filtered is not null)
-        {
-            Filters!.Committed(filtered);
-        }
-
-        if (_trace is { IsOn: true } && MessageIdText.FromMessage(message.Head.Span) is { Length: > 0 } id)
-        {
-            _trace.Add(new TraceEvent(default, TraceKind.MessageId, message.Body, Reason: id));
-        }
-
-        if (_trace is not null)
-        {
-            Trace(_trace, message, isSpooled, mailboxes, filtered);
-        }
-
-        if (RecordSubject is not null)
-        {
-            await RecordSubject(message);
-        }
-
-        if (_answers is not null)
-        {
-            await _answers.GiveAsync(message, isSpooled, mailboxes);
-        }
+        Trace(plan, isSpooled);
+        await (_spool.Features?.RecordSubject(plan.Message) ?? default);
+        await (_answers?.GiveAsync(plan.Message, isSpooled, plan.Mailboxes) ?? default);
     }
 
     /// <summary>
     /// Adds one trace event per recipient and mailbox. Spooled copies are traced when the spool delivers them.
     /// </summary>
-    private static void Trace(
-        MailTrace trace, AcceptedMessage message, bool isSpooled, ImmutableArray<MailboxId> mailboxes,
-        FilterDecision? filtered)
+    private void Trace(in MailPlan plan, bool isSpooled)
     {
-        var envelope = message.Envelope;
+        var (message, mailboxes, envelope) = (plan.Message, plan.Mailboxes, plan.Message.Envelope);
         var sender = TraceHeaders.AddressOf(envelope.From);
         foreach (var recipient in envelope.Recipients)
         {
@@ -239,10 +187,10 @@ public sealed partial class MessageAcceptor
                 var exists = mailboxes is [var only] ? only == mailbox : mailboxes.BinarySearch(mailbox, ByNumber) >= 0;
                 if (!exists || !isSpooled)
                 {
-                    trace.Add(new TraceEvent(
+                    _trace?.Add(new TraceEvent(
                         default, exists ? TraceKind.Delivered : TraceKind.Returned, message.Body, mailbox,
                         message.Octets, message.Source, sender, address, envelope.User?.Address ?? "",
-                        exists ? WithNote(message, filtered?.ReasonFor(mailbox) ?? "") : SpoolSender.Removed));
+                        exists ? WithNote(message, plan.Filtered?.ReasonFor(mailbox) ?? "") : SpoolSender.Removed));
                 }
             }
         }
@@ -252,9 +200,7 @@ public sealed partial class MessageAcceptor
         message is not { SharedSender: not null, Note: { } note } ? reason
         : reason.Length == 0 ? note : $"{reason} ({note})";
 
-    internal static AcceptVerdict Refusal(CommitOutcome outcome) =>
-        outcome == CommitOutcome.OutOfSpace ? AcceptVerdict.OutOfResources : AcceptVerdict.Unavailable;
-
-    private static AcceptVerdict VerdictOf(CommitOutcome outcome) =>
-        outcome == CommitOutcome.Committed ? AcceptVerdict.Committed : Refusal(outcome);
+    internal static AcceptVerdict VerdictOf(CommitOutcome outcome) =>
+        outcome == CommitOutcome.Committed ? AcceptVerdict.Committed
+        : outcome == CommitOutcome.OutOfSpace ? AcceptVerdict.OutOfResources : AcceptVerdict.Unavailable;
 }

@@ -3,12 +3,9 @@ using Akka.Actor;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
-using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sending;
-using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
@@ -22,7 +19,6 @@ namespace MailCluster.Actors.Delivery;
 /// </summary>
 public sealed partial class Spool
 {
-    private readonly ISpoolStore _store;
     private readonly ICommitter _committer;
     private readonly AcknowledgementWaits _waits;
     private readonly IActorRef _actor;
@@ -47,18 +43,16 @@ public sealed partial class Spool
         MailTrace? trace = null,
         ElsewhereRows? elsewhere = null,
         SenderReports? reports = null)
-        : this(system, region, store, options, metrics, log, trace, elsewhere, reports, filters: null)
+        : this(system, region, store, options, metrics, log, trace, elsewhere, reports, features: null)
     {
     }
 
-    /// <summary>With <paramref name="filters"/>, rows pass through the Sieve scripts of their mailboxes.</summary>
     internal Spool(
         ActorSystem system, MailboxRegion region, ISpoolStore store, SpoolOptions options, SpoolMetrics metrics,
         ILoggerFactory log, MailTrace? trace, ElsewhereRows? remoteRows, SenderReports? reports,
-        SpooledFilters? filters, SpooledInvitations? invitations = null, LocalCopies? copies = null,
-        HeldMailboxes? held = null, SentCopies? sent = null)
+        DeliveryFeatures? features)
     {
-        _store = store;
+        Features = features;
         _remoteRows = remoteRows;
         _committer = region.Committer;
         _time = NodeSetup.Of(system).Time;
@@ -66,26 +60,17 @@ public sealed partial class Spool
         _trace = trace;
         _log = log.CreateLogger("MailCluster.Delivery");
         _waits = new AcknowledgementWaits(options.WaitersMax, _time);
-        metrics.Observe(() => Quarantine?.Queued(store.Count) ?? store.Count, () => _waits.Count, _time);
+        metrics.Observe(() => features?.Quarantine.Queued(store.Count) ?? store.Count, () => _waits.Count, _time);
         _notifications = new SpoolNotifications(region.Relay, _waits, options, metrics, WakeHere);
-        var sender =
-            new SpoolSender(region, store, _notifications, options, _time, metrics, trace, reports, Committed, _log)
-        {
-            Filters = filters,
-            Invitations = invitations,
-            Copies = copies,
-            Held = held,
-            Sent = sent,
-        };
-        _actor = system.ActorOf(
-            SpoolActor.Props(sender, store, options, metrics, region.Owners, _time), "spool");
+        Planner = new(store, remoteRows, features, _time);
+        SpoolSender sender = new(region, store, _notifications, options, _time, metrics, trace, reports, this, _log);
+        _actor = system.ActorOf(SpoolActor.Props(sender, store, options, metrics, region.Owners, _time), "spool");
     }
 
-    /// <summary>The rows that the metrics do not count as queued.</summary>
-    internal JunkControl.QuarantineSize? Quarantine { get; init; }
+    /// <summary>Null only after a released constructor, which the node does not use.</summary>
+    internal DeliveryFeatures? Features { get; }
 
-    /// <summary>If null, users are not told about sending limits.</summary>
-    internal LimitNotices? Notices { get; init; }
+    internal MailPlanner Planner { get; }
 
     /// <summary>Triggers delivery to these mailboxes after an administrator has made their rows due.</summary>
     public void Wake(ImmutableArray<MailboxId> mailboxes) => _notifications.Wake(mailboxes);
@@ -102,32 +87,27 @@ public sealed partial class Spool
     /// <paramref name="since"/>. After a successful commit, the verdict is always Committed.
     /// </summary>
     internal async ValueTask<AcceptVerdict> AcceptAsync(
-        AcceptedMessage message,
-        ImmutableArray<MailboxId> mailboxes,
-        long since,
-        TimeSpan acknowledgementDelay,
-        CancellationToken stopWaiting)
+        MailPlan plan, long since, TimeSpan acknowledgementDelay, CancellationToken stopWaiting)
     {
-        var rows = Rows(message, mailboxes);
-        var remoteRows = _remoteRows?.Of(message, _time.GetUtcNow()) ?? [];
-        var counts = remoteRows.Count(ElsewhereRows.IsOwn) is > 0 and var own
-            ? await _remoteRows!.CountAsync(message.Origin.User, message.Origin.Tenant, own) : [];
+        var (message, mailboxes) = plan;
+        var queued = await Planner.PlanRowsAsync(plan);
+        var rows = queued.Rows[..mailboxes.Length];
         var ids = rows.Select(static row => row.Id).ToImmutableArray();
         using var wait = rows.IsEmpty ? null : _waits.TryBegin(rows);
         var span = MailSpans.Begin("spool", message.Span);
-        var outcome = await CommitAsync(message, [.. rows, .. remoteRows], counts);
-        if (outcome == CommitOutcome.Refused && !counts.IsEmpty)
+        var outcome = await CommitAsync(queued);
+        if (outcome == CommitOutcome.Refused && !queued.Charges.IsEmpty)
         {
             // The ids are new, so the refusal can only mean that a limit on recipients is exceeded.
-            remoteRows = await _remoteRows!.HoldAsync(message, remoteRows, counts);
-            outcome = await CommitAsync(message, [.. rows, .. remoteRows], [.. WebhookEvent.OfHeld(remoteRows)]);
+            outcome = await CommitAsync(queued = await Planner.HoldAsync(queued));
         }
 
+        var remoteRows = queued.Rows[mailboxes.Length..];
         span.End(outcome == CommitOutcome.Committed ? null : outcome.ToString());
         if (outcome != CommitOutcome.Committed)
         {
             DeliveryLog.NotCommitted(_log, message.Body.Value, outcome);
-            return MessageAcceptor.Refusal(outcome);
+            return MessageAcceptor.VerdictOf(outcome);
         }
 
         DeliveryLog.Spooled(_log, message.Body.Value, rows.Length + remoteRows.Length);
@@ -150,23 +130,15 @@ public sealed partial class Spool
         return AcceptVerdict.Committed;
     }
 
-    /// <summary>Creates the rows of all copies of a message, for <see cref="AcceptedMessage.ExtraRows"/>.</summary>
-    internal ImmutableArray<SpoolRow> RowsOf(AcceptedMessage message) =>
-        [.. Rows(message, message.Mailboxes()), .. _remoteRows?.Of(message, _time.GetUtcNow()) ?? []];
-
-    /// <summary>
-    /// Queues mail that the server generated itself. Returns false if it was not written, which is harmless.
-    /// </summary>
-    internal async ValueTask<bool> AcceptAsync(ReportMail mail)
+    /// <summary>Commits mail that the node has written. Returns false if that fails.</summary>
+    internal async ValueTask<bool> AcceptAsync(SpoolPlan mail)
     {
-        if (mail.Operations.IsEmpty)
+        if (mail == SpoolPlan.None)
         {
             return true;
         }
 
-        var unit = new CommitUnit(1);
-        unit.Contribute(_committer, null, [.. mail.Operations]);
-        if (await unit.Completion != CommitOutcome.Committed)
+        if (await CommitAsync(mail) != CommitOutcome.Committed)
         {
             return false;
         }
@@ -198,7 +170,7 @@ public sealed partial class Spool
     {
         try
         {
-            await AcceptAsync(Notices is null ? ReportMail.None : await Notices.DraftAsync(notice, user));
+            await AcceptAsync(Features is null ? SpoolPlan.None : await Features.Notices.DraftAsync(notice, user));
         }
         catch (Exception failure)
         {
@@ -215,14 +187,10 @@ public sealed partial class Spool
         }
     }
 
-    /// <param name="limits">The operations that count the remote recipients, or report that they are held.</param>
-    private Task<CommitOutcome> CommitAsync(
-        AcceptedMessage message, ImmutableArray<SpoolRow> rows, ImmutableArray<StoreOperation> limits)
+    private Task<CommitOutcome> CommitAsync(SpoolPlan plan)
     {
-        var unit = new CommitUnit(1, message.Content());
-        StoreOperation[] inserts =
-            [.. rows.Concat(message.ExtraRows).Select(static row => new StoreOperation.InsertSpool(row))];
-        unit.Contribute(_committer, null, limits.IsEmpty ? inserts : [.. limits, .. inserts]);
+        var unit = new CommitUnit(1);
+        unit.Contribute(_committer, null, plan.Operations.AsSpan());
         return unit.Completion;
     }
 
@@ -236,78 +204,4 @@ public sealed partial class Spool
     }
 
     private void WakeHere(ImmutableArray<MailboxId> mailboxes) => _actor.Tell(new SpoolProtocol.Arrived(mailboxes));
-
-    /// <summary>
-    /// Creates one row per mailbox. If several recipients resolve to the same mailbox, the row names them all.
-    /// </summary>
-    internal ImmutableArray<SpoolRow> Rows(AcceptedMessage message, ImmutableArray<MailboxId> mailboxes)
-    {
-        var envelope = message.Envelope;
-        var sender = TraceHeaders.AddressOf(envelope.From);
-        var now = _time.GetUtcNow();
-        var rows = ImmutableArray.CreateBuilder<SpoolRow>(mailboxes.Length);
-        var recipients = envelope.Recipients
-            .SelectMany(static to => to.Mailboxes, static (to, mailbox) => (To: to, Mailbox: mailbox))
-            .ToLookup(static copy => copy.Mailbox, static copy => copy.To);
-        foreach (var mailbox in mailboxes)
-        {
-            var recipient = recipients[mailbox].First();
-            rows.Add(new SpoolRow(
-                _store.NextId(),
-                mailbox,
-                message.Body,
-                checked((uint)message.Octets),
-                message.WireOctets,
-                new SpoolEnvelope(
-                    sender, TraceHeaders.AddressOf(recipient.Path), envelope.Body, envelope.SmtpUtf8,
-                    envelope.User?.Address)
-                {
-                    Wishes = DsnOptionsOfCopy(envelope, recipient),
-                    Others = OthersOf(recipients[mailbox].Select(to => new OtherRecipient(
-                        TraceHeaders.AddressOf(to.Path), DsnOptionsOfCopy(envelope, to).Notify, to.OriginalRecipient)
-                    {
-                        AliasTarget = to.Expansion?.TaggedAddressOf(mailbox),
-                    })),
-                    Origin = message.Origin,
-                    AliasTarget = recipient.Expansion?.TaggedAddressOf(mailbox),
-                },
-                now,
-                0,
-                // The row is due immediately, regardless of the clock on the node that owns the mailbox.
-                DateTimeOffset.UnixEpoch,
-                null,
-                message.Traits));
-        }
-
-        return rows.MoveToImmutable();
-    }
-
-    /// <summary>Returns <see cref="SpoolEnvelope.Others"/> for the copy that all these recipients share.</summary>
-    internal static OtherRecipient[]? OthersOf(IEnumerable<OtherRecipient> all) =>
-        all.DistinctBy(static to => to.Address).Skip(1).ToArray() is [_, ..] and var others ? others : null;
-
-    /// <summary>Returns whether the recipient is an alias with more than one target.</summary>
-    internal static bool IsExpanded(SmtpRecipient recipient) =>
-        recipient.Mailboxes.Length + recipient.Elsewhere.Length > 1;
-
-    /// <summary>
-    /// Returns the DSN options for one copy. The targets of an expanded alias do not report success, because the alias
-    /// itself reports "expanded" (RFC 3461 §5.2.7.3 (c)).
-    /// </summary>
-    internal static ReportWishes DsnOptionsOfCopy(SmtpTransaction envelope, SmtpRecipient recipient)
-    {
-        var dsnOptions = DsnOptionsOf(envelope, recipient);
-        return dsnOptions.WantsSuccess && IsExpanded(recipient)
-            ? dsnOptions with
-            {
-                Notify = dsnOptions.Notify == NotifyOn.Success ? NotifyOn.Never : dsnOptions.Notify & ~NotifyOn.Success,
-            }
-            : dsnOptions;
-    }
-
-    internal static ReportWishes DsnOptionsOf(SmtpTransaction envelope, SmtpRecipient recipient) =>
-        envelope.Return == ReturnedPart.Unsaid && envelope.EnvelopeId is null && recipient.Notify == NotifyOn.None
-        && recipient.OriginalRecipient is null
-            ? ReportWishes.None
-            : new(recipient.Notify, recipient.OriginalRecipient, envelope.Return, envelope.EnvelopeId);
 }

@@ -30,7 +30,7 @@ internal sealed class SpoolSender(
     SpoolMetrics metrics,
     MailTrace? trace,
     SenderReports? reports,
-    Action<ImmutableArray<SpoolRow>> committed,
+    Spool spool,
     ILogger log)
 {
     public const string Removed = "the mailbox was removed";
@@ -39,15 +39,7 @@ internal sealed class SpoolSender(
     private const string Refused = "the mailbox could not take the message";
     private static readonly RemoteReply Delivered = new(0, "2.0.0", "Delivered to the mailbox");
 
-    public SpooledFilters? Filters { get; init; }
-
-    public SpooledInvitations? Invitations { get; init; }
-
-    public LocalCopies? Copies { get; init; }
-
-    public SentCopies? Sent { get; init; }
-
-    public HeldMailboxes? Held { get; init; }
+    private DeliveryFeatures? Features => spool.Features;
 
     public Task PreloadAsync(IEnumerable<MailboxId> mailboxes) => region.Dependencies.Preloaded.ReadAsync(mailboxes);
 
@@ -83,7 +75,7 @@ internal sealed class SpoolSender(
                 return await ParkAsync(mailbox, rows, guard);
             }
 
-            if (Held is not null && await Held.ContainsAsync(mailbox))
+            if (Features is not null && await Features.Held.ContainsAsync(mailbox))
             {
                 return await HoldAsync(mailbox, rows, guard);
             }
@@ -156,8 +148,8 @@ internal sealed class SpoolSender(
     private async Task<SpoolProtocol.Visited> CarryAsync(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, TimeSpan timeout, bool works, ShardEpoch guard)
     {
-        var filtered = Filters is null ? null : await Filters.FindAsync(mailbox);
-        var failed = filtered is not null || (Invitations is not null && rows.Any(SpooledInvitations.Concerns))
+        var filtered = Features is null ? null : await Features.SpooledFilters.FindAsync(mailbox);
+        var failed = filtered is not null || (Features is not null && rows.Any(SpooledInvitations.Concerns))
             ? await DeliverEachAsync(filtered, rows, guard) : await DeliverAsync(rows, timeout);
         if (failed.Exists(static each => each.End.HasMoved))
         {
@@ -224,22 +216,22 @@ internal sealed class SpoolSender(
     private async ValueTask<List<(SpoolRow Row, RowEnd End)>> DeliverEachAsync(
         FilteredMailbox? mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
     {
-        var failed = new List<(SpoolRow Row, RowEnd End)>();
+        var (failed, timeout) = (new List<(SpoolRow Row, RowEnd End)>(), options.VisitDeadline);
         foreach (var row in rows)
         {
             // After a failure that does not depend on the message, the other rows would fail too.
             var end = failed is [.., (_, { IsAboutMessage: false } last)] ? last
                 : row.IsArchiveCopy ? await DeliverUnfilteredAsync(row)
                 : mailbox is null || SpooledInvitations.IsCalendarOnly(row)
-                    ? await Invitations!.DeliverAsync(row, (await CopyAsync([row]))[0], guard, options.VisitDeadline)
-                    : await Filters!.DeliverAsync(mailbox, row, New(row), guard, options.VisitDeadline);
+                    ? await Features!.Invitations.DeliverAsync(row, (await CopyAsync([row]))[0], guard, timeout)
+                    : await Features!.SpooledFilters.DeliverAsync(mailbox, row, New(row), guard, timeout);
             if (end.Outcome != CommitOutcome.Committed)
             {
                 failed.Add((row, end));
             }
             else if (!row.IsArchiveCopy)
             {
-                committed(end.Added);
+                spool.Committed(end.Added);
                 await EndedAsync(row, end);
             }
         }
@@ -256,24 +248,24 @@ internal sealed class SpoolSender(
         ImmutableArray<SpoolRow> rows)
     {
         var copies = rows.Select(static row => (Message: New(row), More: Array.Empty<StoreOperation>())).ToArray();
-        if (Copies is not null && !SpooledInvitations.IsCalendarOnly(rows[0])
-            && await Copies.FindAddressAsync(rows[0].Mailbox) is { } address)
+        if (Features is not null && !SpooledInvitations.IsCalendarOnly(rows[0])
+            && await Features.Copies.FindAddressAsync(rows[0].Mailbox) is { } address)
         {
-            var beginnings = await Copies.ReadBeginningsAsync(rows);
+            var beginnings = await Features.Copies.ReadBeginningsAsync(rows);
             for (var i = 0; i < copies.Length; i++)
             {
-                var (message, insert) = Copies.Copy(
+                var (message, insert) = Features.Copies.Copy(
                     copies[i].Message, beginnings[i].Span, DeliveryFields.Of(address, rows[i].Envelope.Recipient));
                 copies[i] = (message, [insert]);
             }
         }
 
-        for (var i = 0; i < copies.Length && Sent is not null; i++)
+        for (var i = 0; i < copies.Length && Features is not null; i++)
         {
             if (rows[i].IsSentCopy)
             {
                 // Sent mail was not delivered to this mailbox, so it gets no delivery fields.
-                copies[i] = (await Sent.FileAsync(rows[i].Mailbox, New(rows[i])), []);
+                copies[i] = (await Features.Sent.FileAsync(rows[i].Mailbox, New(rows[i])), []);
             }
         }
 
@@ -359,27 +351,9 @@ internal sealed class SpoolSender(
         return new(mailbox, VisitEnd.More, TimeSpan.Zero);
     }
 
-    private async ValueTask SendDsnAsync(ReportedAction action, SpoolRow row, RemoteReply reply)
-    {
-        if (reports is null)
-        {
-            return;
-        }
-
-        var report = await reports.WriteAsync(
-            action, [.. row.ForEachRecipient().Select(each => new ReportedCopy(each, "", reply))]);
-        if (report.Operations.IsEmpty)
-        {
-            return;
-        }
-
-        var unit = new CommitUnit(1);
-        unit.Contribute(region.Committer, null, [.. report.Operations]);
-        if (await unit.Completion == CommitOutcome.Committed)
-        {
-            committed(report.Rows);
-        }
-    }
+    private async ValueTask SendDsnAsync(ReportedAction action, SpoolRow row, RemoteReply reply) =>
+        await spool.AcceptAsync(reports is null ? SpoolPlan.None : await reports.WriteAsync(
+            action, [.. row.ForEachRecipient().Select(each => new ReportedCopy(each, "", reply))]));
 
     private void Parked(SpoolRow row, string error)
     {

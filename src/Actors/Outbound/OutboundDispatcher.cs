@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
@@ -373,7 +374,7 @@ internal sealed class OutboundDispatcher(
                 continue;
             }
 
-            report ??= ReportMail.None;
+            report ??= SpoolPlan.None;
             var outcome = await CommitAsync(null, [
                 .. report.Operations, .. rows.Select(static row => new StoreOperation.TakeSpooled(row.Id)),
             ]);
@@ -436,7 +437,7 @@ internal sealed class OutboundDispatcher(
         if (delay is null)
         {
             late.Clear();
-            delay = ReportMail.None;
+            delay = SpoolPlan.None;
         }
 
         var outcome = await CommitAsync(guard, [
@@ -457,7 +458,7 @@ internal sealed class OutboundDispatcher(
     }
 
     /// <returns>Null if the DSN could not be created. The failure is logged.</returns>
-    private async ValueTask<ReportMail?> TryReportAsync(ReportedAction action, List<ReportedCopy> copies)
+    private async ValueTask<SpoolPlan?> TryReportAsync(ReportedAction action, List<ReportedCopy> copies)
     {
         try
         {

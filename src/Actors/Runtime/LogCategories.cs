@@ -7,7 +7,9 @@ internal static class LogCategories
     [
         ("MailCluster.Admin.", "MailCluster.Frontend.Admin."),
         ("MailCluster.Cluster.", "MailCluster.Frontend.Cluster."),
-        ("MailCluster.Frontend.Edge.JunkControl.", "MailCluster.Frontend.Edge.Policy."),
+        ("MailCluster.Intake.JunkControl.", "MailCluster.Frontend.Edge.Policy."),
+        ("MailCluster.Intake.MailIntake", "MailCluster.Frontend.Edge.EdgeServices"),
+        ("MailCluster.Intake.SingleSignOn.", "MailCluster.Frontend.Admin."),
         ("MailCluster.Remote.BlockLists.", "MailCluster.Remote.Lists."),
         ("MailCluster.Remote.RelayDomains.", "MailCluster.Remote.Relay."),
     ];
@@ -15,5 +17,5 @@ internal static class LogCategories
     /// <summary>Returns null if the type logs under its full name.</summary>
     public static string? Released(Type type) => Prefixes
         .Where(prefix => type.FullName!.StartsWith(prefix.Namespace, StringComparison.Ordinal))
-        .Select(prefix => prefix.Category + type.Name).FirstOrDefault();
+        .Select(prefix => prefix.Category + (prefix.Category.EndsWith('.') ? type.Name : "")).FirstOrDefault();
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -54,14 +55,14 @@ internal sealed class LimitNotices(
     /// Returns the notice with a count that makes the store refuse a second one, whichever node writes it.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<ReportMail> DraftAsync(LimitNotice notice, AccountId id)
+    public async ValueTask<SpoolPlan> DraftAsync(LimitNotice notice, AccountId id)
     {
         var (now, isHeld) = (time.GetUtcNow(), notice == LimitNotice.Held);
         var counter = isHeld ? SentCounters.HeldNoticesOf(id) : SentCounters.DelayNoticesOf(id);
         var (hour, day) = await store.CountSentAsync(counter, now, CancellationToken.None);
         if ((isHeld ? hour : day) > 0 || await owners.FindAsync(id.Mailbox) is not { } user)
         {
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var body = bodies.NextId();
@@ -74,9 +75,6 @@ internal sealed class LimitNotices(
         var mail = reports.MailOf(
             message, body, new RecipientVerdict.Local([id.Mailbox]), now,
             MailOrigin.Generated(OriginKind.Notice, user.Tenant, id));
-        return mail with
-        {
-            Operations = [new StoreOperation.CountSent(counter, now, 1, 1, isHeld ? 0 : 1), .. mail.Operations],
-        };
+        return mail with { Charges = [new StoreOperation.CountSent(counter, now, 1, 1, isHeld ? 0 : 1)] };
     }
 }

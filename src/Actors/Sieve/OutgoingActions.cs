@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
@@ -133,9 +134,9 @@ internal sealed class OutgoingActions(
 
     private static bool MayAnswer(FilterPlan plan) => plan.Row.Envelope.Origin is not { MayBeAnswered: false };
 
-    private static bool Add(FilterPlan plan, ReportMail mail, List<SpoolRow> rows)
+    private static bool Add(FilterPlan plan, SpoolPlan mail, List<SpoolRow> rows)
     {
-        plan.Bodies.AddRange(mail.Operations.Where(static operation => operation is not StoreOperation.InsertSpool));
+        plan.Bodies.AddRange(mail.Bodies);
         rows.AddRange(mail.Rows);
         return !mail.Rows.IsEmpty;
     }

@@ -32,8 +32,7 @@ internal sealed record RowEnd(CommitOutcome Outcome, bool HasMoved = false, bool
 /// </summary>
 internal sealed class SpooledFilters(
     ScriptRunner runner, FilterPlanner planner, ISieveContent content, IBodyStore bodies, MailboxRegion region,
-    SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log,
-    SpooledInvitations? invitations = null)
+    SieveMetrics metrics, TimeProvider time, ILogger<SpooledFilters> log, SpooledInvitations invitations)
 {
     /// <summary>After this many attempts, a redirect whose target cannot be resolved counts as failed.</summary>
     public const int AttemptsMax = 5;
@@ -58,9 +57,9 @@ internal sealed class SpooledFilters(
             }
             while (!await TryPlanAsync(plan, scripts--));
 
-            var invitation = invitations is null ? null : await invitations.ApplyAsync(row, plan.Copies);
+            var invitation = await invitations.ApplyAsync(row, plan.Copies);
             end = await CommitAsync(plan, guard, timeout);
-            return invitations?.Report(end, invitation) ?? end;
+            return invitations.Report(end, invitation);
         }
         catch (StoreUnavailableException)
         {

@@ -6,7 +6,10 @@ namespace MailCluster.Actors.Storage;
 /// <summary>The author of a change, and the client address.</summary>
 /// <param name="Role">The stored number of the role.</param>
 /// <param name="Source">The client's IP address, or empty for a job of the node itself.</param>
-internal sealed record AuditActor(string Name, int Role, string Source);
+internal sealed record AuditActor(string Name, int Role, string Source)
+{
+    public const int UserRole = 1;
+}
 
 /// <summary>One value before and after a change. Null means that there was or is none.</summary>
 internal sealed record AuditChange(string Field, string? Old, string? New);

@@ -8,6 +8,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
+using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Feedback;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
@@ -117,16 +118,15 @@ internal sealed class OutgoingReports(
         }
 
         var label = new ReportLabel(owed, options.From!, counts[0].Id);
-        List<ReportMail> copies = [];
+        List<SpoolPlan> copies = [];
         while (await ComposeAsync(label, request, counts, copies, cancellationToken) > BodyLayout.HeadOctetsMax)
         {
             counts = counts[..(counts.Length / 2)];
         }
 
         var take = new StoreOperation.TakeReportCounts([.. counts.Select(static count => count.Id)]);
-        if (!await spool.AcceptAsync(new ReportMail(
-            [.. copies.SelectMany(static copy => copy.Operations), take],
-            [.. copies.SelectMany(static copy => copy.Rows)])))
+        var plan = new SpoolPlan([.. copies.SelectMany(one => one.Bodies)], [.. copies.SelectMany(one => one.Rows)]);
+        if (!await spool.AcceptAsync(plan with { Extra = [take] }))
         {
             throw new StoreUnavailableException("The report could not be queued.");
         }
@@ -140,7 +140,7 @@ internal sealed class OutgoingReports(
     /// <summary>Replaces the copies with one for each address.</summary>
     /// <returns>The size of the largest.</returns>
     private async Task<int> ComposeAsync(
-        ReportLabel label, ReportRequest request, ImmutableArray<ReportCount> counts, List<ReportMail> copies,
+        ReportLabel label, ReportRequest request, ImmutableArray<ReportCount> counts, List<SpoolPlan> copies,
         CancellationToken cancellationToken)
     {
         var (now, largest) = (time.GetUtcNow(), 0);

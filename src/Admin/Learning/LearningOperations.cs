@@ -1,5 +1,6 @@
 using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Operations;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Admin.Learning;

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;
 using MailCluster.Remote.Rspamd;
 using MailCluster.Remote.Signing;

@@ -1,10 +1,12 @@
+using MailCluster.Actors.Storage;
+
 namespace MailCluster.Admin.Operations;
 
 /// <summary>The roles, from the weakest to the strongest. The numbers are stored.</summary>
 internal enum Role
 {
     /// <summary>The owner of a mailbox.</summary>
-    User = 1,
+    User = AuditActor.UserRole,
 
     /// <summary>Reads, and resets the credentials of mailbox users, in one tenant or in all.</summary>
     HelpDesk = 2,

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Quarantine;

@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;

@@ -63,7 +63,7 @@ internal sealed class QueueWrites(
             var report = isReturned
                 ? await reports.WriteAsync(
                     ReportedAction.Failed, [.. message.Select(static row => new ReportedCopy(row, "", Removed))])
-                : ReportMail.None;
+                : SpoolPlan.None;
             await CommitAsync(
                 Entry(caller, "queue.remove", [.. message]).Set("bounced", null, isReturned),
                 [.. report.Operations, .. message.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);

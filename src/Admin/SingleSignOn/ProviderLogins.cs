@@ -1,4 +1,5 @@
 using MailCluster.Admin.Operations;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

@@ -4,6 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Scim;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

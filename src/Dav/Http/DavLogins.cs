@@ -7,7 +7,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Admin.SingleSignOn;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;

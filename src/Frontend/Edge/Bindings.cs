@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.Inspection;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Pop3;
 using MailCluster.Shared.Smtp;

@@ -20,8 +20,9 @@ internal sealed class SessionRules<TOptions>(
     public TOptions Usual => Of(withScram: true, withTokens: false);
 
     /// <param name="users">The users allowed on the listener, or null for all.</param>
-    public TOptions Current(EdgeServices services, FrozenSet<string>? users = null) =>
-        Of(withScram: !takesPasswords || !services.WithoutKeys.IsAnyIn(users), services.Providers.IssuesTokens);
+    public TOptions Current(EdgeServices services, FrozenSet<string>? users = null) => Of(
+        withScram: !takesPasswords || !services.Login.WithoutKeys.IsAnyIn(users),
+        services.Login.Providers.IssuesTokens);
 
     private TOptions Of(bool withScram, bool withTokens) => _variants[(withScram ? 0 : 1) + (withTokens ? 2 : 0)] ??=
         create((withScram ? mechanisms : SaslMechanisms.WithoutScram(mechanisms))

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Quarantine;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using MailCluster.Frontend.Edge;
-using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Intake.Inspection;
 using MailCluster.Shared.Accounts;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -30,7 +30,10 @@ public sealed class MailAcceptTests : IAsyncDisposable
     {
         var metrics = new EdgeMetrics(_services.GetRequiredService<IMeterFactory>());
         _gate = new OverloadGate(
-            new BackPressureOptions(0, null, Turn, Commit), metrics, _time, NullLogger<OverloadGate>.Instance);
+            new BackPressureOptions(0, null, Turn, Commit), metrics, _time, NullLogger<OverloadGate>.Instance)
+        {
+            WaitForReads = static () => Task.CompletedTask,
+        };
     }
 
     public ValueTask DisposeAsync() => _services.DisposeAsync();
@@ -182,7 +185,7 @@ public sealed class MailAcceptTests : IAsyncDisposable
         var gate = new OverloadGate(
             new BackPressureOptions(0, null, turn, commit),
             new EdgeMetrics(_services.GetRequiredService<IMeterFactory>()), _time, NullLogger<OverloadGate>.Instance,
-            static _ => { });
+            static _ => { }) { WaitForReads = static () => Task.CompletedTask };
         gate.NoteAccept(TimeSpan.Zero);
         _time.Advance(Turn);
         return gate;

@@ -5,6 +5,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Feedback;
+using MailCluster.Intake.Inspection;
 using MailCluster.Messages.Reports;
 using MailCluster.Shared;
 using MailKit.Net.Smtp;

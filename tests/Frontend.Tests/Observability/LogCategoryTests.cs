@@ -13,11 +13,13 @@ using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Inspection;
-using MailCluster.Frontend.Edge.JunkControl;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Intake;
+using MailCluster.Intake.JunkControl;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Messages;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Remote.RelayDomains;
@@ -54,12 +56,14 @@ public sealed class LogCategoryTests
     [InlineData(typeof(LoginWatch), "Frontend.Edge.Sessions.LoginWatch")]
     [InlineData(typeof(Logins), "Frontend.Edge.Sessions.Logins")]
     [InlineData(typeof(MailEdges), "Frontend.Edge.MailEdges")]
+    [InlineData(typeof(MailIntake), "Frontend.Edge.EdgeServices")]
     [InlineData(typeof(MailTransport), "Frontend.Edge.Accept.MailTransport")]
     [InlineData(typeof(NodeLinks), "Frontend.Cluster.NodeLinks")]
     [InlineData(typeof(NodeQuestions), "Frontend.Admin.NodeQuestions")]
     [InlineData(typeof(OutgoingMail), "Remote.Signing.OutgoingMail")]
     [InlineData(typeof(OverloadGate), "Frontend.Edge.Accept.OverloadGate")]
     [InlineData(typeof(PrometheusExporter), "Frontend.Observability.PrometheusExporter")]
+    [InlineData(typeof(ProviderClients), "Frontend.Admin.ProviderClients")]
     [InlineData(typeof(RelayRecipients), "Remote.Relay.RelayRecipients")]
     [InlineData(typeof(RenewalInformation), "Frontend.Certificates.RenewalInformation")]
     [InlineData(typeof(ResourceWatch), "Frontend.Observability.ResourceWatch")]

@@ -3,16 +3,16 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Edge;
-using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
-using HeaderField = MailCluster.Frontend.Edge.Inspection.HeaderField;
+using HeaderField = MailCluster.Intake.Inspection.HeaderField;
 
 namespace MailCluster.Frontend.Tests.Sieve;
 

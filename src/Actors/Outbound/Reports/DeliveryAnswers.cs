@@ -33,13 +33,13 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
             if (!isSpooled && WantsSuccess(message.Envelope))
             {
                 await GiveAsync(ReportedAction.Delivered, message.Envelope.Recipients
-                    .Where(recipient => !Spool.IsExpanded(recipient) && recipient.Mailboxes.Any(mailboxes.Contains))
+                    .Where(to => !MailPlanner.IsExpanded(to) && to.Mailboxes.Any(mailboxes.Contains))
                     .Select(recipient => CopyOf(message, recipient, Delivered)));
             }
 
             if (WantsSuccess(message.Envelope))
             {
-                await GiveAsync(ReportedAction.Expanded, message.Envelope.Recipients.Where(Spool.IsExpanded)
+                await GiveAsync(ReportedAction.Expanded, message.Envelope.Recipients.Where(MailPlanner.IsExpanded)
                     .Select(recipient => CopyOf(message, recipient, Expanded)));
             }
 
@@ -69,18 +69,8 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
     private async ValueTask GiveAsync(ReportedAction action, IEnumerable<ReportedCopy> copies) =>
         await spool.AcceptAsync(await reports.WriteAsync(action, [.. copies]));
 
-    private static bool WantsSuccess(SmtpTransaction envelope)
-    {
-        foreach (var recipient in envelope.Recipients)
-        {
-            if ((recipient.Notify & NotifyOn.Success) != 0)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    private static bool WantsSuccess(SmtpTransaction envelope) =>
+        envelope.Recipients.Any(static to => (to.Notify & NotifyOn.Success) != 0);
 
     private ReportedCopy CopyOf(AcceptedMessage message, SmtpRecipient recipient, RemoteReply reply)
     {
@@ -93,7 +83,7 @@ public sealed class DeliveryAnswers(SenderReports reports, AutoResponder? respon
                     TraceHeaders.AddressOf(envelope.From), TraceHeaders.AddressOf(recipient.Path), envelope.Body,
                     envelope.SmtpUtf8, envelope.User?.Address)
                 {
-                    Wishes = Spool.DsnOptionsOf(envelope, recipient), Origin = message.Origin,
+                    Wishes = MailPlanner.DsnOptionsOf(envelope, recipient), Origin = message.Origin,
                 },
                 time.GetUtcNow(), 0, null, null, message.Traits),
             "", reply);

@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -8,7 +8,6 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
-using MailCluster.Shared.Wire;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;
@@ -38,16 +37,16 @@ public sealed class SenderReports(
 
     /// <param name="copies">Copies of one message.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<ReportMail> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
+    internal async ValueTask<SpoolPlan> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
         var report = await DraftAsync(action, copies);
         Count(action, report);
         return report;
     }
 
-    internal void Count(ReportedAction action, ReportMail report)
+    internal void Count(ReportedAction action, SpoolPlan report)
     {
-        if (!report.Operations.IsEmpty)
+        if (!report.Bodies.IsEmpty)
         {
             metrics.Reported(action);
         }
@@ -55,13 +54,13 @@ public sealed class SenderReports(
 
     /// <summary>Creates a DSN without counting it in the metrics, because another node's commit may win.</summary>
     /// <inheritdoc cref="WriteAsync"/>
-    internal async ValueTask<ReportMail> DraftAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
+    internal async ValueTask<SpoolPlan> DraftAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
     {
         // An archive copy shares its body with the other copies, so it can fail together with them.
         copies = [.. copies.Where(static copy => !copy.Row.IsArchiveCopy)];
         if (copies.Count == 0)
         {
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var first = copies[0].Row;
@@ -69,14 +68,14 @@ public sealed class SenderReports(
             && action is (ReportedAction.Delivered or ReportedAction.Expanded))
         {
             // The sender of junk is usually forged, and a spammer must not learn that the address is live.
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var now = time.GetUtcNow();
         var due = ReportPolicy.Due(first.Envelope.Sender, copies.Select(copy => Recipient(copy, action, now)));
         if (due.IsEmpty || first.Envelope.Origin is { MayBeAnswered: false })
         {
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var origin = await OriginOfReportAsync(first, action);
@@ -100,7 +99,7 @@ public sealed class SenderReports(
         {
             // If the sender's address is undeliverable, the DSN is dropped (RFC 5321 §6.1).
             OutboundLog.NoReport(_log, first.Envelope.Sender, verdict.GetType().Name);
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var body = bodies.NextId();
@@ -121,7 +120,7 @@ public sealed class SenderReports(
     /// <param name="header">Header of the message that is answered.</param>
     /// <param name="address">The address that the message was sent to.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    internal async ValueTask<ReportMail> AnswerAsync(
+    internal async ValueTask<SpoolPlan> AnswerAsync(
         AutoReply reply, MailboxId mailbox, ReadOnlyMemory<byte> header, string sender, string address,
         DateTimeOffset now)
     {
@@ -129,7 +128,7 @@ public sealed class SenderReports(
             ? await routes.Directory.FindLoginAsync(address, CancellationToken.None) : await Owners.FindAsync(mailbox);
         if (account is null)
         {
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         // The message may have come through somebody's forwarding, or through an alias of another tenant.
@@ -147,7 +146,7 @@ public sealed class SenderReports(
     /// <param name="isTenants">
     /// True if the tenant's or the host's script sends it. It then counts against the tenant.
     /// </param>
-    internal async ValueTask<ReportMail> ComposeAsync(
+    internal async ValueTask<SpoolPlan> ComposeAsync(
         string recipient, SaslIdentity user, string from, DateTimeOffset now, Func<BodyId, WrittenMessage> write,
         ActingPersons persons, bool isTenants = false)
     {
@@ -156,7 +155,7 @@ public sealed class SenderReports(
             || await routes.FromTenantAsync(recipient, user.Tenant, [from, user.Address])
                 is not RecipientVerdict.Local to)
         {
-            return ReportMail.None;
+            return SpoolPlan.None;
         }
 
         var body = bodies.NextId();
@@ -164,7 +163,7 @@ public sealed class SenderReports(
         var origin = MailOrigin.Generated(OriginKind.Reply, user.Tenant, isTenants ? default : user.Account)
             with { Persons = persons.Present };
         return mail.Octets.Length > BodyLayout.HeadOctetsMax
-            ? ReportMail.None : MailOf(mail, body, to, now, origin, user: user.Address);
+            ? SpoolPlan.None : MailOf(mail, body, to, now, origin, user: user.Address);
     }
 
     /// <summary>A DSN counts against the user or tenant that has received, forwarded or sent the copy.</summary>
@@ -243,35 +242,9 @@ public sealed class SenderReports(
         }
     }
 
-    /// <summary>
-    /// Creates the spool rows for a generated message. It has the null sender, so that it is never answered.
-    /// </summary>
-    /// <param name="user">The address for which an automatic reply is sent; its suspension stops the reply.</param>
-    internal ReportMail MailOf(
+    /// <inheritdoc cref="MailPlanner.PlanOwn"/>
+    internal SpoolPlan MailOf(
         WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now, MailOrigin origin,
-        SpoolMarks marks = SpoolMarks.None, string? user = null)
-    {
-        var wire = default(WireOctetCounter);
-        wire.Add(mail.Octets);
-        ImmutableArray<SpoolRow> rows =
-        [
-            .. to.Mailboxes.Select(mailbox => Row(mailbox, mail.Recipient, null)),
-            .. SharedCopy.Of([new(SmtpAddress.Read(mail.Recipient), []) { Elsewhere = to.Elsewhere }])
-                .Select(far => Row(default, far.Target.Address, RemoteCopy.For(origin, far.Target, marks))),
-        ];
-        return new(
-            [
-                new StoreOperation.InsertBody(body, mail.Octets, mail.Octets.Length, 0),
-                .. rows.Select(static row => new StoreOperation.InsertSpool(row)),
-            ],
-            rows);
-
-        SpoolRow Row(MailboxId mailbox, string recipient, RemoteCopy? remote) => new(
-            spool.NextId(), mailbox, body, (uint)mail.Octets.Length, (uint)wire.Total(finish: true),
-            new SpoolEnvelope("", recipient, mail.Body, mail.IsSmtpUtf8, user) { Origin = origin }, now, 0,
-            DateTimeOffset.UnixEpoch, null, mail.IsSmtpUtf8 ? MessageTraits.Utf8Header : MessageTraits.None)
-        {
-            Remote = remote,
-        };
-    }
+        SpoolMarks marks = SpoolMarks.None, string? user = null) =>
+        MailPlanner.PlanOwn(spool, mail, body, to, now, origin, marks, user);
 }

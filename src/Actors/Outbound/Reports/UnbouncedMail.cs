@@ -35,7 +35,7 @@ internal sealed class UnbouncedMail(
     /// <summary>Returns the rows that keep the copies, to be committed with the removal of the failed ones.</summary>
     /// <param name="bounce">The bounce that was written for the copies.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, ReportMail bounce) =>
+    public ValueTask<List<SpoolRow>> KeepAsync(List<ReportedCopy> failed, SpoolPlan bounce) =>
         KeepAllAsync(failed.Where(copy => MustBeKept(copy, bounce)).Select(static copy => copy.Row));
 
     /// <param name="copies">Remote rows of one message, each with a clearance.</param>
@@ -84,7 +84,7 @@ internal sealed class UnbouncedMail(
         }
     }
 
-    private static bool MustBeKept(ReportedCopy copy, ReportMail bounce)
+    private static bool MustBeKept(ReportedCopy copy, SpoolPlan bounce)
     {
         if (copy.Row is { IsArchiveCopy: true, Remote.Clearance: not null })
         {

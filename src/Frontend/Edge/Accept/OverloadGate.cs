@@ -92,7 +92,7 @@ internal sealed class OverloadGate : IThreadPoolWorkItem, IDisposable
     /// Waits for the reads that are queued for the database. A probe does that first, as a session would. Otherwise a
     /// node with spare CPU would admit more clients than its database can serve, and all of them would time out.
     /// </summary>
-    public Func<Task> WaitForReads { get; init; } = static () => Task.CompletedTask;
+    public required Func<Task> WaitForReads { get; init; }
 
     /// <summary>Describes which clients are being rejected and why, for /health/ready. Null if none are.</summary>
     public string? Reason

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Smtp;
@@ -96,9 +97,9 @@ internal sealed class MilterInspector(
         HostName = caller.HostName,
         DaemonName = caller.Binding,
         User = message.Envelope.User?.Address,
-        Mechanism = message.Mechanism,
-        TlsVersion = message.Tls?.Protocol,
-        Cipher = message.Tls?.CipherSuite,
+        Mechanism = message.Arrival.Mechanism,
+        TlsVersion = message.Arrival.Tls?.Protocol,
+        Cipher = message.Arrival.Tls?.CipherSuite,
     };
 
     private async ValueTask<InspectionVerdict> PassedAsync(ArrivedMessage message, MilterVerdict.Pass pass)

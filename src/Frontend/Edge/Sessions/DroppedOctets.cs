@@ -1,4 +1,5 @@
 using System.Buffers;
+using MailCluster.Intake;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

@@ -3,6 +3,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
@@ -301,7 +302,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         {
             if (admission == LoginAdmission.Admitted)
             {
-                _access = new(services.Access, user)
+                _access = new(services.Imap.Access, user)
                 {
                     OnUnknownOutcome = failure => MessagesLog.StoreUnavailable(services.Log, failure.Message),
                 };
@@ -340,7 +341,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void Send(ImapEffect.Fetch fetch)
     {
-        var responses = _fetch = new FetchOut(fetch, services.Bodies, services.Messages, services.Log);
+        var responses = _fetch = new FetchOut(fetch, services.Bodies, services.Imap.Messages, services.Log);
         turns.Send(responses, () =>
         {
             Messages += responses.Sent.Messages;

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Sharing;
-using MailCluster.Admin.Operations;
+using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -34,10 +34,10 @@ internal sealed class ImapQuestions(
     private async ValueTask<object?> SearchAsync(ImapEffect question)
     {
         using var share = new Actors.Storage.BulkReads(user.Tenant);
-        using var turn = new SearchTurn(services.Search.Slots, user.Tenant, services.Time);
+        using var turn = new SearchTurn(services.Imap.Search.Slots, user.Tenant, services.Time);
         return await new SearchAnswers(
-                services.Search, services.Tenants, access.SelectedMailbox, new(services.Time, turn, connection.Gone))
-            .AnswerAsync(question).ConfigureAwait(false);
+            services.Imap.Search, services.Store.Tenants, access.SelectedMailbox,
+            new(services.Time, turn, connection.Gone)).AnswerAsync(question).ConfigureAwait(false);
     }
 
     private async ValueTask<object?> DescribeAsync(ImapEffect question) => question switch
@@ -83,7 +83,7 @@ internal sealed class ImapQuestions(
         var rights = write.Rights.Of(AccessRights.Owner) == added ? RightsText.Format(added)
             : added == AccessRights.None ? $"-{RightsText.Format(removed)}" : $"+{RightsText.Format(added)}";
         using var audit = new AuditScope(
-                new(user.Address, (int)Role.User, EdgeText.Of(connection.LoginAddress)),
+                new(user.Address, AuditActor.UserRole, EdgeText.Of(connection.LoginAddress)),
                 rights.Length == 0 ? "share.remove" : "share.add", user.Tenant, owner?.Address ?? user.Address,
                 owner is null ? user.Account : new(owner.Owner.Value))
             .Set("folder", null, FolderAccess.OwnName(write.Folder)).Set("grantee", null, write.Identifier)

@@ -4,9 +4,8 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
@@ -77,7 +76,7 @@ internal sealed class Logins(
         try
         {
             using var entry = new AuditScope(
-                new(person.Address, (int)Role.User, EdgeText.Of(source)), "user.master-login", person.Tenant,
+                new(person.Address, AuditActor.UserRole, EdgeText.Of(source)), "user.master-login", person.Tenant,
                 mailbox.Address, mailbox.Account);
             await audit.RecordAsync(entry.Set("protocol", null, protocol), CancellationToken.None)
                 .ConfigureAwait(false);

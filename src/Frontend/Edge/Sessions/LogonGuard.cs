@@ -91,10 +91,11 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         if (_isTrying)
         {
             session.Connection.Login = new(user, protocol);
-            services.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
+            services.Login.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
             if (user.Delegation is { } opened)
             {
-                services.Logins.Recent.Add(opened.Account, protocol, session.Connection.LoginAddress, user.Address);
+                services.Login.Logins.Recent.Add(
+                    opened.Account, protocol, session.Connection.LoginAddress, user.Address);
             }
         }
 
@@ -138,7 +139,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private async ValueTask<SaslAnswer> AskAsync(SaslStep.Question question, ContextSlot context)
     {
         var name = LoginName.In(question);
-        var answer = await services.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
+        var answer = await services.Login.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
             .ConfigureAwait(false);
         if (question is SaslStep.CheckToken && answer.FindUser() is { } holder)
         {
@@ -153,7 +154,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         else if (name is { Person: var person } && answer is SaslAnswer.PasswordRefused
             or SaslAnswer.Keys { Identity: null } or SaslAnswer.Account { Identity: null })
         {
-            _why = await services.Logins.ExplainAsync(person).ConfigureAwait(false);
+            _why = await services.Login.Logins.ExplainAsync(person).ConfigureAwait(false);
         }
         else if (ProtocolSwitch.Refuse(answer, ProtocolSwitch.Of(protocol)) is { } refusal)
         {
@@ -165,7 +166,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         }
         else if (name is { Mailbox: not null } wanted && answer.FindUser() is { } user)
         {
-            var verdict = await services.Logins.OpenOtherAsync(user, wanted, protocol).ConfigureAwait(false);
+            var verdict = await services.Login.Logins.OpenOtherAsync(user, wanted, protocol).ConfigureAwait(false);
             _why = verdict.IsTemporary ? null : verdict.Refusal;
             answer = verdict.IsTemporary ? new SaslAnswer.Unavailable()
                 : answer.WithUser(_why is null ? user with { Delegation = verdict.Granted } : null);
@@ -189,7 +190,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         (_name, _user, _why, _judged, _isTrying) = (null, "", null, default, false);
 
     private void Trace(string reason) =>
-        services.FailedLogins.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
+        services.Login.Failures.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
 
     private static bool BeginsAttempt(SaslStep.Question question) =>
         question is SaslStep.CheckPassword or SaslStep.FindKeys or SaslStep.CheckToken

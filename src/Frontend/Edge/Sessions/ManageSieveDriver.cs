@@ -153,7 +153,7 @@ internal sealed class ManageSieveDriver(
 
     private async Task<ScriptResult> RunAsync(SieveOwner owner, ScriptRequest request)
     {
-        var scripts = services.SieveScripts;
+        var scripts = services.Sieve.Scripts;
         var never = CancellationToken.None;
         using var audit = ScriptAudit.Begin(request, session.User!, EdgeText.Of(turns.Connection.Remote.Address));
         try
@@ -185,7 +185,7 @@ internal sealed class ManageSieveDriver(
     }
 
     private async Task<ScriptResult> WithWarningsAsync(SieveOutcome outcome, byte[] script) =>
-        outcome.IsDone && session.User is { } user && await services.Directory.WarnOfMissingAsync(
+        outcome.IsDone && session.User is { } user && await services.Sieve.Directory.WarnOfMissingAsync(
             user.Tenant, ScriptAddresses.Of(SieveLevel.User, script), CancellationToken.None) is { } warning
             ? new ScriptResult.Warned(warning) : ResultOf(outcome);
 

@@ -59,7 +59,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     public void Line(ReadOnlySpan<byte> line, DateTimeOffset now)
     {
         Commands++;
-        session.ShortestRetention = services.Retention.Days;
+        session.ShortestRetention = services.Pop3.Retention.Days;
         session.Line(line, _effects.List);
         NoteLogon();
     }
@@ -147,7 +147,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     }
 
     private static ReadAhead NewReadAhead(EdgeServices services, IBodyStore bodies) =>
-        new(bodies, services.IsSingleNode ? null : new(services.Maildrops, services.Time));
+        new(bodies, services.IsSingleNode ? null : new(services.Pop3.Maildrops, services.Time));
 
     private void Answer(Pop3Answer answer)
     {
@@ -184,10 +184,10 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     {
         try
         {
-            var snapshot = await services.Maildrops.OpenAsync(mailbox, CancellationToken.None).ConfigureAwait(false);
+            var snapshot = await services.Pop3.Maildrops.OpenAsync(mailbox, default).ConfigureAwait(false);
             if (snapshot is not null && session.WantsSurrogates)
             {
-                (snapshot, _bodies) = await services.Surrogates.ShowAsync(snapshot, CancellationToken.None)
+                (snapshot, _bodies) = await services.Pop3.Surrogates.ShowAsync(snapshot, CancellationToken.None)
                     .ConfigureAwait(false);
                 _ahead = NewReadAhead(services, _bodies);
             }
@@ -219,7 +219,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     {
         try
         {
-            return await services.Maildrops.DeleteAsync(update.Mailbox, update.Numbers, CancellationToken.None)
+            return await services.Pop3.Maildrops.DeleteAsync(update.Mailbox, update.Numbers, CancellationToken.None)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Edge.Inspection;
+using MailCluster.Intake.Inspection;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;

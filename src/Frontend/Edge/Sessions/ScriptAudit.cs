@@ -1,4 +1,4 @@
-using MailCluster.Admin.Operations;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Stores;
@@ -23,7 +23,7 @@ internal static class ScriptAudit
 
         AuditScope Entry(string action, string? script) =>
             new AuditScope(
-                new(user.Address, (int)Role.User, source), action, user.Tenant,
+                new(user.Address, AuditActor.UserRole, source), action, user.Tenant,
                 user.Delegation?.Address ?? user.Address, user.Delegation?.Account ?? user.Account)
                 .Set("script", null, script).Set("protocol", null, "ManageSieve");
     }

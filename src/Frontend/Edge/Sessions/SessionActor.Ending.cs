@@ -13,7 +13,7 @@ internal sealed partial class SessionActor
     private bool CheckLogin(in ReadResult read)
     {
         var isAllowed = false;
-        Ask(_services.LoginWatch.CheckAsync(_connection.Login!), end =>
+        Ask(_services.Login.Watch.CheckAsync(_connection.Login!), end =>
         {
             isAllowed = end is null;
             if (end is { } reason)

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Akka.Actor;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
+using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
 
@@ -232,7 +233,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             _connection.Input.AdvanceTo(buffer.Start);
             SendLastLine(why);
         }
-        else if (_services.LoginWatch.IsCheckDue(_connection.Login, isCommand: _incoming is null && !buffer.IsEmpty)
+        else if (_services.Login.Watch.IsCheckDue(_connection.Login, isCommand: _incoming is null && !buffer.IsEmpty)
             && !CheckLogin(read))
         {
             return;

@@ -29,7 +29,7 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
     public void Ask(SaslStep.Question question, Action<SaslAnswer> then, string? command = null) =>
         _guard.Ask(question, command is null ? then : answer =>
         {
-            services.Logins.CountPass(protocol, command, answer);
+            services.Login.Logins.CountPass(protocol, command, answer);
             then(answer);
         });
 
@@ -99,7 +99,7 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
             return;
         }
 
-        turns.Ask(services.Logins.TryAuditMasterAsync(user, protocol, turns.Connection.LoginAddress), isWritten =>
+        turns.Ask(services.Login.Logins.TryAuditMasterAsync(user, protocol, turns.Connection.LoginAddress), isWritten =>
         {
             if (isWritten)
             {

@@ -1,0 +1,54 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
+using MailCluster.Cluster;
+using MailCluster.Frontend.Edge.Inspection;
+using MailCluster.Frontend.Options;
+using MailCluster.Intake;
+using MailCluster.Intake.Inspection;
+using MailCluster.Messages;
+using MailCluster.Remote.Milter;
+using MailCluster.Remote.Origin;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers the four steps of accepting mail, and the message trace.</summary>
+internal static class IntakeServices
+{
+    public static void AddIntake(this IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
+    {
+        services.AddSingleton<MailIntake>().AddSingleton<RecipientResolver>().AddSingleton<InspectorChain>();
+        services.AddSingleton(new OriginOptions
+        {
+            TrustedSealers = options.Smtp.SenderChecks.TrustedSealers,
+            ChecksSenderId = options.Smtp.SenderChecks.ChecksSenderId,
+        });
+        services.AddSingleton<OriginMetrics>().AddSingleton<OriginCheck>().AddSingleton<DmarcActions>();
+        services.AddSingleton<MilterMetrics>().AddSingleton<BindingInspectors>();
+        services.AddDelivery(RemoteMail.HostNameOf(options));
+        services.AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions());
+        services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Owners.Table?.Nodes ?? []));
+        services.AddSingleton<MoveStore>().AddSingleton(node => node.GetRequiredService<MoveStore>().HeldMailboxes);
+        services.AddSingleton<SubjectSettingStore>().AddSingleton<Func<AcceptedMessage, ValueTask>>(node =>
+            new SubjectRecorder(
+                node.GetRequiredService<SubjectSettingStore>().Tenants, node.GetRequiredService<AccountDirectory>(),
+                node.GetRequiredService<MailTrace>()).RecordAsync);
+        AddTrace(services, options.Trace);
+    }
+
+    private static void AddTrace(IServiceCollection services, TraceOptions options) =>
+        services.AddSingleton(new MailTraceOptions { KeepFor = options.KeepFor, EventsMax = options.MaxEvents })
+            .AddSingleton<TraceMetrics>().AddSingleton<TraceSearch>().AddSingleton<FailedLogins>()
+            .AddSingleton(provider => new MailTrace(
+                provider.GetRequiredService<ITraceStore>(), provider.GetRequiredService<MailTraceOptions>(),
+                provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<TraceMetrics>(),
+                provider.GetRequiredService<ILoggerFactory>())
+            {
+                Activity = provider.GetRequiredService<ActivityRecorder>(),
+                LogsMessages = provider.GetRequiredService<Reloadable<LogOptions>>().Value.LogsMessages,
+            });
+}

@@ -1,0 +1,81 @@
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Origin;
+using MailCluster.Shared.Smtp;
+
+namespace MailCluster.Intake.Inspection;
+
+/// <summary>
+/// Checks mail from unauthenticated clients with SPF, DKIM, ARC and DMARC, adds the results to the header, and applies
+/// the DMARC policy.
+/// </summary>
+/// <param name="authservId">Our name in the Authentication-Results header (RFC 8601 §2.5).</param>
+/// <param name="actions">Null to record the results without enforcing DMARC.</param>
+internal sealed class OriginInspector(
+    OriginCheck check, string authservId, DmarcActions? actions, OriginMetrics metrics, AccountDirectory directory)
+    : IMessageInspector
+{
+    private const string FieldName = "Authentication-Results";
+
+    public async ValueTask<InspectionVerdict> InspectAsync(
+        ArrivedMessage message, CancellationToken cancellationToken)
+    {
+        if (!message.IsFromUntrustedClient)
+        {
+            return InspectionVerdict.Pass.Unchanged;
+        }
+
+        var client = message.Client.Address;
+        var facts = new OriginFacts(
+            client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client, message.Envelope.Helo,
+            TraceHeaders.AddressOf(message.Envelope.From), authservId)
+        {
+            IsPassedOn = await IsPassedOnAsync(message).ConfigureAwait(false),
+        };
+        var report = await check.CheckAsync(facts, message.Octets, cancellationToken).ConfigureAwait(false);
+        if (message.Arrival.HasInvitation)
+        {
+            await InvitationAuthor.CheckAsync(message, report, cancellationToken).ConfigureAwait(false);
+        }
+
+        var action = DmarcAction.None;
+        if (report.Request != DmarcRequest.Nothing)
+        {
+            var wanted = actions is null ? DmarcAction.None
+                : await actions.MildestAsync(message.Envelope.Recipients, cancellationToken).ConfigureAwait(false);
+            action = wanted == DmarcAction.Refuse && report.Request != DmarcRequest.Reject ? DmarcAction.Junk : wanted;
+            metrics.Acted(action);
+        }
+
+        message.Findings.Origin = report;
+        message.Findings.JunkReason =
+            action == DmarcAction.Junk ? $"it fails the DMARC policy of {report.AuthorDomain}" : null;
+        return action == DmarcAction.Refuse ? Refusal(report.AuthorDomain) : new InspectionVerdict.Pass
+        {
+            Fields = [FieldOf(report)],
+            IsJunk = action == DmarcAction.Junk,
+        };
+    }
+
+    /// <summary>All recipients must trust the client, or else one tenant's trust would apply to another.</summary>
+    private async ValueTask<bool> IsPassedOnAsync(ArrivedMessage message)
+    {
+        foreach (var to in message.Envelope.Recipients)
+        {
+            if (!await directory.TrustsAsync(message.Client.Address, to.Path, to.Expansion).ConfigureAwait(false))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static InspectionVerdict.Refuse Refusal(string authorDomain) => new(new SmtpReply(
+        550, "5.7.1", $"Message is not from {authorDomain}, whose DMARC policy is to reject it"));
+
+    private static HeaderField FieldOf(OriginReport report) => new(
+        FieldName, Encoding.ASCII.GetString(report.Field.Span)[(FieldName.Length + ":".Length)..].TrimEnd('\r', '\n'));
+}

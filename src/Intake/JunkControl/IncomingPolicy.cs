@@ -1,0 +1,61 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.BlockLists;
+using MailCluster.Shared;
+using MailCluster.Shared.Smtp;
+
+namespace MailCluster.Intake.JunkControl;
+
+/// <summary>
+/// The entry point of the intake to DNS lists, greylisting, sender lists, the quarantine and relay domains. The
+/// checks are created when the first recipient needs one.
+/// </summary>
+internal sealed class IncomingPolicy(
+    Reloadable<DnsListOptions> lists, Reloadable<GreylistOptions> greylist, ListOwners owners,
+    AccountDirectory directory, JunkOptions junk, IServiceProvider services)
+{
+    public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
+
+    public JunkSorter Sorter => field ??= services.GetRequiredService<JunkSorter>();
+
+    public SortedDelivery Delivery => field ??= services.GetRequiredService<SortedDelivery>();
+
+    /// <summary>Null if the host does not trust known correspondents.</summary>
+    public Correspondents? Correspondents =>
+        junk.TrustsCorrespondents ? field ??= services.GetRequiredService<Correspondents>() : null;
+
+    /// <summary>Null while the classifier is off or has not learned enough.</summary>
+    public ClassifierInspector? Classifier =>
+        junk.Classifies && (field ??= services.GetRequiredService<ClassifierInspector>()).IsActive ? field : null;
+
+    /// <summary>Whether any check concerns the recipient. If none is in use, it reads only the caches.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    /// <param name="neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
+    public async ValueTask<bool> ConcernsAsync(
+        SmtpPath path, RecipientVerdict.Local verdict, bool isUnauthenticated, TenantId? neighbour)
+    {
+        foreach (var target in verdict.Elsewhere)
+        {
+            if (target.IsForRelayDomain)
+            {
+                return true;
+            }
+        }
+
+        if (isUnauthenticated ? greylist.Value.IsOn || !lists.Value.Lists.IsEmpty : neighbour is null)
+        {
+            return isUnauthenticated;
+        }
+
+        if (!await owners.IsUsedAsync())
+        {
+            return false;
+        }
+
+        var tenant = path.Domain is { } domain ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
+        var scope = new ListScope(tenant, verdict.Expansion, neighbour);
+        return (await owners.FilterAsync(scope.OwnersOf(verdict.Mailboxes, verdict.Elsewhere))).Count > 0;
+    }
+}

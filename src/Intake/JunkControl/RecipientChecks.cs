@@ -1,0 +1,155 @@
+using System.Globalization;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.BlockLists;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.Origin;
+using MailCluster.Remote.RelayDomains;
+using MailCluster.Remote.Smtp;
+using MailCluster.Shared;
+using MailCluster.Shared.Smtp;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Intake.JunkControl;
+
+/// <summary>A recipient that the directory has accepted.</summary>
+/// <param name="IsUnauthenticated">The client is neither authenticated nor listed in RelayFrom.</param>
+/// <param name="Neighbour">The tenant of the user who has logged in, if the recipient is in another one.</param>
+internal sealed record RecipientQuestion(
+    IncomingClient Client, string Helo, SmtpPath From, SmtpPath To, RecipientVerdict.Local Verdict,
+    bool IsUnauthenticated, TenantId? Neighbour);
+
+/// <summary>
+/// Decides at RCPT, in this order: blocked senders, DNS lists, greylisting, and the recipient's relay host. The relay
+/// host comes last, so that it is not asked on behalf of clients that are refused anyway.
+/// </summary>
+internal sealed class RecipientChecks(
+    AccountDirectory directory, ListOwners owners, SenderListStore senders, DnsLists lists, Greylist greylist,
+    RelayRecipients relays, IDnsLookup dns, SmtpClientOptions host, PolicyMetrics metrics, TimeProvider time)
+{
+    public static readonly SmtpReply Blocked = new(550, "5.7.1", "Sender is blocked by the recipient");
+
+    private static readonly TimeSpan SpfTimeMax = TimeSpan.FromSeconds(10);
+
+    private static readonly SmtpReply UnknownAtRelay = new(550, "5.1.1", "User unknown at the relay host");
+
+    private static readonly SmtpReply NotVerified =
+        new(451, "4.4.1", "Recipient cannot be verified at the relay host, try again later");
+
+    /// <summary>The postmaster must be reachable, above all for those who are blocked (RFC 5321 §4.5.1).</summary>
+    public static bool IsPostmaster(SmtpPath path) =>
+        path.LocalPart.Equals(AddressName.Postmaster, StringComparison.OrdinalIgnoreCase);
+
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<RecipientVerdict> CheckAsync(RecipientQuestion asked) =>
+        ((asked.IsUnauthenticated || asked.Neighbour is not null ? await CheckSenderAsync(asked) : null)
+            ?? await CheckRelayAsync(asked)) is { } refusal
+            ? new RecipientVerdict.Refused(refusal) : asked.Verdict;
+
+    private async ValueTask<SmtpReply?> CheckSenderAsync(RecipientQuestion asked)
+    {
+        var (client, sender) = (asked.Client, TraceHeaders.AddressOf(asked.From));
+        var entries = IsPostmaster(asked.To) ? [null] : await FindEntriesAsync(asked, sender);
+        if (entries.All(static entry => entry is { Allows: false }))
+        {
+            metrics.SenderMatched("refused");
+            return Blocked;
+        }
+
+        if (!asked.IsUnauthenticated || (!lists.IsOn && !greylist.IsOn)
+            || await directory.TrustsAsync(client.Address, asked.To, asked.Verdict.Expansion))
+        {
+            return null;
+        }
+
+        if (entries.All(static entry => entry is { Allows: true }) && await PassesSpfAsync(asked, sender))
+        {
+            metrics.SenderMatched("allowed");
+            return null;
+        }
+
+        var score = client.Score ??= await lists.ScoreAsync(client.Address);
+        if (score.Action is ListAction.Refuse or ListAction.Defer && !IsPostmaster(asked.To))
+        {
+            var text = $"Client {client.Address} is listed by {score.BlockLists}";
+            metrics.Listed(score.Action == ListAction.Refuse ? "refused" : "deferred");
+            return score.Action == ListAction.Defer
+                ? new(451, "4.7.1", $"{text} and an allow list does not answer, try again later")
+                : new(550, "5.7.1", score.Explanation.Length > 0 ? $"{text}: {score.Explanation}" : text);
+        }
+
+        return score.Action != ListAction.Trust
+            && await greylist.CheckAsync(
+                client.Address, asked.Helo, sender, TraceHeaders.AddressOf(asked.To),
+                () => PassesSpfAsync(asked, sender)) is { } wait
+                ? new(450, "4.7.1", string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Greylisted, try again in {Math.Ceiling(wait.TotalSeconds)} seconds"))
+                : null;
+    }
+
+    /// <summary>
+    /// Returns the entry that decides about each copy. Allow entries are assumed to count, because a DKIM signature may
+    /// still prove the sender. The message is judged again after DATA.
+    /// </summary>
+    private async ValueTask<SenderEntry?[]> FindEntriesAsync(RecipientQuestion asked, string address)
+    {
+        var tenant = asked.To.Domain is { } domain
+            ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
+        var (to, sender) = (asked.Verdict, new ClaimedSender(address) { IsVerified = true });
+        var scope = new ListScope(tenant, to.Expansion, asked.Neighbour);
+        var matches = await senders.MatchAsync(
+            await owners.FilterAsync(scope.OwnersOf(to.Mailboxes, to.Elsewhere)), [sender], CancellationToken.None);
+        return
+        [
+            .. to.Mailboxes.Select(mailbox => scope.Decide(matches, mailbox, sender)),
+            .. to.Elsewhere.Select(target => scope.Decide(matches, target, sender)),
+        ];
+    }
+
+    private async ValueTask<bool> PassesSpfAsync(RecipientQuestion asked, string sender)
+    {
+        if (asked.Client.Spf is { } known && known.Sender == sender)
+        {
+            return known.HasPassed;
+        }
+
+        using var deadline = new CancellationTokenSource(SpfTimeMax, time);
+        var hasPassed = false;
+        try
+        {
+            var question = SpfQuestion.OfMailFrom(asked.Client.Address, sender, asked.Helo, host.HostName);
+            hasPassed = (await new SpfCheck(dns, time).CheckAsync(question, deadline.Token)).Code == OriginResult.Pass;
+        }
+        catch (OperationCanceledException)
+        {
+            // The sender is treated like any other.
+        }
+
+        asked.Client.Spf = (sender, hasPassed);
+        return hasPassed;
+    }
+
+    /// <summary>
+    /// Verifies a recipient whose only copy goes to a relay host. Our own users' mail is also accepted while the host
+    /// is down, because a bounce would reach its real sender. A moving user is known to exist.
+    /// </summary>
+    private async ValueTask<SmtpReply?> CheckRelayAsync(RecipientQuestion asked)
+    {
+        if (asked.Verdict is not { Mailboxes.IsEmpty: true, Elsewhere: [{ IsForRelayDomain: true } target] }
+            || await directory.FindHostedAsync(target.Queue.Domain, CancellationToken.None)
+                is not { Relay: not null } domain
+            || await directory.FindOwnerAsync(target.Address, CancellationToken.None) is { IsAtRelayHost: true })
+        {
+            return null;
+        }
+
+        return (await relays.VerifyAsync(domain, target.Address, asked.Helo)).State switch
+        {
+            ProbeResult.Exists => null,
+            ProbeResult.Unknown => UnknownAtRelay,
+            _ => asked.IsUnauthenticated ? NotVerified : null,
+        };
+    }
+}

@@ -1,0 +1,85 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.OpenId;
+using MailCluster.Remote.Policy;
+using MailCluster.Remote.Routing;
+using MailCluster.Shared;
+using MailCluster.Storage.Stores.SingleSignOn;
+
+namespace MailCluster.Intake.SingleSignOn;
+
+/// <summary>Keeps one client for each login provider that is in use on this node.</summary>
+internal sealed partial class ProviderClients(
+    LoginProviderStore store, ProviderUse use, ProviderOptions options, Remote.Routing.RouteOptions routes,
+    IDnsLookup dns, StsHttpSource trust, ProviderMetrics metrics, TimeProvider time, ILogger<ProviderClients> log)
+{
+    private const int ClientsMax = 10_000;
+
+    private readonly BoundedCache<long, (ProviderClient? Client, long Version)> _clients =
+        new(ClientsMax, TimeSpan.FromDays(7), time);
+
+    private readonly Lock _gate = new();
+
+    public GuardedHttp Guard { get; } = new(options, routes, dns, trust, time);
+
+    /// <param name="tenant">Null for the host.</param>
+    /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<ProviderClient?> FindAsync(TenantId? tenant, CancellationToken cancellationToken)
+    {
+        var (key, version) = (tenant?.Value ?? 0, use.Version);
+        if (_clients.TryGet(key, out var known) && known.Version == version)
+        {
+            return known.Client;
+        }
+
+        var provider = await store.FindAsync(tenant, cancellationToken);
+        lock (_gate)
+        {
+            // The keys and the limits are kept unless the settings have changed.
+            var client = provider is null ? null
+                : _clients.TryGet(key, out known) && known.Client?.Provider == provider ? known.Client
+                : new(provider, new(provider, Guard), time);
+            _clients.Set(key, (client, version));
+            return client;
+        }
+    }
+
+    /// <summary>Runs a check and counts it. Logs when the provider goes down and when it is back.</summary>
+    /// <returns>Null if the provider is unavailable.</returns>
+    public async ValueTask<ProviderAnswer?> CheckAsync(ProviderClient client, Func<ValueTask<ProviderAnswer>> check)
+    {
+        try
+        {
+            var answer = await check();
+            metrics.Checked(answer.Holder is not null);
+            if (answer.Holder is not null && client.SetDown(false))
+            {
+                Available(log, client.Owner);
+            }
+
+            return answer;
+        }
+        catch (ProviderException failure)
+        {
+            Failed(client, failure);
+            return null;
+        }
+    }
+
+    public void Failed(ProviderClient client, ProviderException failure)
+    {
+        metrics.Checked(null);
+        if (client.SetDown(true))
+        {
+            Unavailable(log, client.Owner, failure.Message);
+        }
+    }
+
+    [LoggerMessage(
+        4520, LogLevel.Warning,
+        "The login provider of {Owner} is unavailable, so logins through it fail temporarily. {Problem}")]
+    private static partial void Unavailable(ILogger log, string owner, string problem);
+
+    [LoggerMessage(4521, LogLevel.Information, "A login through the provider of {Owner} has succeeded again.")]
+    private static partial void Available(ILogger log, string owner);
+}

@@ -1,0 +1,135 @@
+using System.Security.Cryptography;
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Remote.OpenId;
+using MailCluster.Shared;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Tokens;
+using MailCluster.Storage.Stores.SingleSignOn;
+
+namespace MailCluster.Intake.SingleSignOn;
+
+/// <summary>
+/// Checks the access tokens of mail and calendar clients. It finds the tenant first, and asks only that tenant's
+/// provider. The caller applies the limits on failed logins.
+/// </summary>
+internal sealed class TokenLogins(
+    ProviderClients clients, SubjectLinks links, SubjectStore subjects, LoginProviderStore providers,
+    AccountDirectory directory, Predicate<string> isHostName, TimeProvider time)
+{
+    private const int IntrospectionsMax = 20_000;
+
+    /// <summary>A revoked opaque token still works for this long.</summary>
+    private static readonly TimeSpan s_introspectionLifetime = TimeSpan.FromMinutes(1);
+
+    private static readonly string[] s_addressClaims = ["email", "upn", "preferred_username"];
+
+    /// <summary>Providers do not say why a token is inactive. One that was accepted before counts as expired.</summary>
+    private readonly BoundedCache<(ProviderClient, string), (ProviderAnswer Answer, long Timestamp)> _accepted =
+        new(IntrospectionsMax, TimeSpan.FromDays(1), time);
+
+    /// <param name="hostName">The name that an HTTP client has connected to.</param>
+    /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<SaslAnswer> CheckAsync(SaslStep.CheckToken question, string? hostName = null)
+    {
+        var (token, claims) = (question.Token, TokenVerifier.Peek(question.Token));
+        var tenant = question.User is { } user ? await TenantOfUserAsync(user)
+            : claims is not null ? await TenantOfClaimsAsync(claims) : await TenantOfHostAsync(hostName);
+        if (tenant is null || await clients.FindAsync(tenant, CancellationToken.None)
+            is not { Provider.Audience: not null } client)
+        {
+            return Refuse("no login provider that issues tokens for mail was found for this user");
+        }
+
+        var answer = await clients.CheckAsync(
+            client,
+            () => claims is null ? IntrospectAsync(client, token) : client.Tokens.CheckAccessTokenAsync(token, claims));
+        return answer is null ? new SaslAnswer.Unavailable()
+            : answer.Holder is { } holder ? await AdmitAsync(client.Provider, holder, question.User)
+            : Refuse(answer.Refusal) with { IsExpired = answer.IsExpired };
+    }
+
+    private static SaslAnswer.Account Refuse(string? why) => new(null) { Refusal = why };
+
+    private async ValueTask<SaslAnswer> AdmitAsync(LoginProvider provider, TokenHolder holder, string? named)
+    {
+        var account = (named ?? holder.Address) is { } likely
+            ? await directory.FindLoginAsync(likely, CancellationToken.None) : null;
+        if (account?.ProviderSubject != holder.Subject)
+        {
+            var (login, refusal) = await links.FindAsync(provider, holder, isConsole: false);
+            if (login is null)
+            {
+                return Refuse(refusal);
+            }
+
+            account = await directory.FindLoginAsync(login.Name, CancellationToken.None);
+            account = account?.Id.Value == login.Id ? account : null;
+        }
+
+        return account is { Suspended: false, HasNoLogin: false } && account.Tenant == provider.Tenant
+            ? new SaslAnswer.Account(
+                PasswordVerifier.Identity(account) with { Password = null, ProviderSubject = holder.Subject })
+            : Refuse("the user is suspended, or has no login");
+    }
+
+    private async ValueTask<ProviderAnswer> IntrospectAsync(ProviderClient client, string token)
+    {
+        var key = (client, Convert.ToBase64String(SHA256.HashData(Encoding.ASCII.GetBytes(token))));
+        var wasAccepted = _accepted.TryGet(key, out var known);
+        if (wasAccepted && time.GetElapsedTime(known.Timestamp) < s_introspectionLifetime
+            && !(known.Answer.Holder!.Expires < time.GetUtcNow()))
+        {
+            return known.Answer;
+        }
+
+        var answer = await client.Tokens.IntrospectAsync(token);
+        if (answer.Holder is null)
+        {
+            return answer with { IsExpired = answer.IsExpired || wasAccepted };
+        }
+
+        _accepted.Set(key, (answer, time.GetTimestamp()));
+        return answer;
+    }
+
+    private async ValueTask<TenantId?> TenantOfUserAsync(string user) => user.Contains('@')
+        ? await links.TenantOfAsync(user) : (await directory.FindLoginAsync(user, CancellationToken.None))?.Tenant;
+
+    /// <summary>Tenants can share an issuer, so that alone does not name one.</summary>
+    private async ValueTask<TenantId?> TenantOfClaimsAsync(Claims claims)
+    {
+        var issuer = claims.Name("iss");
+        foreach (var claim in s_addressClaims)
+        {
+            if (await links.TenantOfAsync(claims.Name(claim)) is { } tenant
+                && await clients.FindAsync(tenant, CancellationToken.None) is { } client
+                && client.Provider.Issuer == issuer)
+            {
+                return tenant;
+            }
+        }
+
+        var possible = LoginProvider.SubjectClaims
+            .Select(claim => LoginProvider.PrefixOf(issuer ?? "", claim) + claims.Name(claim));
+        return await subjects.FindTenantAsync([.. possible], CancellationToken.None);
+    }
+
+    /// <summary>
+    /// An opaque token must reach no provider but its own. The path of a URL is no evidence, because another tenant
+    /// could have sent the link.
+    /// </summary>
+    private async ValueTask<TenantId?> TenantOfHostAsync(string? hostName)
+    {
+        for (var name = hostName ?? ""; name.Contains('.') && !isHostName(name);
+            name = name[(name.IndexOf('.') + 1)..])
+        {
+            if (await directory.FindTenantAsync(name, CancellationToken.None) is { } tenant)
+            {
+                return tenant;
+            }
+        }
+
+        return await providers.FindOnlyTenantAsync(CancellationToken.None);
+    }
+}
