@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text;
 using MailCluster.Actors;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
@@ -151,14 +152,19 @@ internal sealed class Clients(World world)
         ImmutableArray<MailboxId> to = [.. world.Mailboxes.Where(_ => chance.OneIn(4))];
         to = to.IsEmpty ? [chance.Of(world.Mailboxes)] : to;
         var body = ((IBodyStore)connection.Parts.Store).NextId();
-        var message = new AcceptedMessage(body, new byte[100], 100, 0, 103, Envelope(to));
-        world.Mail.Sending(body, to);
+        var text = Encoding.ASCII.GetBytes(MailLedger.TextOf(body));
+        var message = new AcceptedMessage(body, text, text.Length, 0, (uint)text.Length, Envelope(to));
+        world.Mail.Sending(body, world.Features.CopiesOf(to));
         AcceptVerdict? verdict = null;
         try
         {
             verdict = await connection.Process.CallAsync(
                 () => connection.Parts.Acceptor.AcceptAsync(
                     message, world.Plan.AcknowledgementDelay, CancellationToken.None).AsTask());
+        }
+        catch (StoreUnavailableException)
+        {
+            verdict = AcceptVerdict.Unavailable;
         }
         catch (ProcessEndedException)
         {

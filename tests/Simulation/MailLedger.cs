@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
+using MailCluster.Simulation.Store;
 
 namespace MailCluster.Simulation;
 
@@ -12,18 +15,21 @@ namespace MailCluster.Simulation;
 /// checks I1 (no loss), I2 (exactly once), I3 (one writer), I4 (increasing numbers), I5 (only marked messages are
 /// removed), I9 (tenant isolation), and I11 for POP3.
 /// </summary>
-internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
+internal sealed class MailLedger(Func<ShardId, ShardRow> shards, MailRows rows, MailFeatures features, Events events)
 {
     private readonly SortedDictionary<long, Message> _messages = [];
     private readonly SortedDictionary<long, Box> _boxes = [];
     private readonly SortedDictionary<long, (long Mailbox, long Body)> _spool = [];
     private readonly Dictionary<ShardEpoch, NodePeer> _writers = [];
 
-    public MoveLedger Moves => field ??= new((body, mailbox) => _messages[body.Value].To.Contains(mailbox));
+    public MoveLedger Moves => field ??= new((body, mailbox) => _messages[IdOf(body)].To.Contains(mailbox));
 
     public int Delivered { get; private set; }
 
     public int Spooled { get; private set; }
+
+    /// <summary>The number of attempts that were deferred because their mailbox was held.</summary>
+    public int Held { get; private set; }
 
     public int Acknowledged { get; private set; }
 
@@ -33,6 +39,9 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 
     /// <summary>The number of committed rows that are still in the spool.</summary>
     public int Waiting => _spool.Count;
+
+    /// <summary>Copies have bodies of their own, so the last line of the text identifies the message.</summary>
+    public static string TextOf(BodyId body) => FormattableString.Invariant($"Subject: test\r\n\r\n{body.Value}\r\n");
 
     public void Add(MailboxId mailbox) => _boxes.Add(mailbox.Value, new Box());
 
@@ -137,7 +146,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
             {
                 case StoreOperation.InsertMessage insert:
                     CheckWriter(writer, unit, insert.Mailbox);
-                    Insert(insert);
+                    Insert(insert, unit.Operations[0] is StoreOperation.TakeSpooled);
                     break;
                 case StoreOperation.DeleteMessages delete:
                     CheckWriter(writer, unit, delete.Mailbox);
@@ -148,6 +157,9 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
                     break;
                 case StoreOperation.InsertSpool spooled:
                     Spool(spooled.Row);
+                    break;
+                case StoreOperation.DeferSpooled { LastError: HeldMailboxes.Reason }:
+                    Held++;
                     break;
                 case StoreOperation.TakeSpooled taken:
                     Take(taken, unit);
@@ -183,13 +195,20 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
     private static bool IsAsAnswered(Message message, int count) =>
         count == (message.Verdict == AcceptVerdict.Committed ? message.To.Length : 0);
 
+    private long IdOf(BodyId body) => rows.TextOf(body) is { } text
+        ? long.Parse(text.AsSpan(text.IndexOf("\r\n\r\n", StringComparison.Ordinal)), CultureInfo.InvariantCulture)
+        : body.Value;
+
     private void CheckAnswer(long body, Message message)
     {
         if (message.Verdict == AcceptVerdict.Committed)
         {
             foreach (var mailbox in message.To)
             {
-                var isSpooled = _spool.ContainsValue((mailbox.Value, body));
+                // A redirected copy is made when the row of the redirecting mailbox is delivered.
+                var isSpooled = _spool.ContainsValue((mailbox.Value, body))
+                    || (mailbox == features.RedirectTarget && features.Redirecting is { } via
+                        && _spool.ContainsValue((via.Value, body)));
                 if (!message.In.ContainsKey(mailbox.Value) && !isSpooled)
                 {
                     throw new InvariantBrokenException(
@@ -225,7 +244,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
     }
 
-    private void Insert(StoreOperation.InsertMessage insert)
+    private void Insert(StoreOperation.InsertMessage insert, bool isFromSpool)
     {
         var box = _boxes[insert.Mailbox.Value];
         var number = insert.Number.Value;
@@ -236,7 +255,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
 
         var isMoved = Moves.Inserted(insert.Body, insert.Mailbox);
-        if (!_messages.TryGetValue(insert.Body.Value, out var message)
+        if (!_messages.TryGetValue(IdOf(insert.Body), out var message)
             || !(isMoved || message.To.Contains(insert.Mailbox)))
         {
             throw new InvariantBrokenException(
@@ -247,6 +266,11 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         {
             throw new InvariantBrokenException(
                 "I2", $"Message {insert.Body.Value} is in mailbox {insert.Mailbox.Value} twice.");
+        }
+
+        if (!isMoved && rows.TextOf(insert.Body) is { } text)
+        {
+            features.Check(insert, text, isFromSpool);
         }
 
         (box.LastNumber, box.ModSeq, box.LastUid) = (number, insert.ModSeq.Value, insert.Uid.Value);
@@ -280,14 +304,14 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
 
     private void Spool(SpoolRow row)
     {
-        var message = _messages[row.Body.Value];
-        if (message.In.ContainsKey(row.Mailbox.Value) || _spool.ContainsValue((row.Mailbox.Value, row.Body.Value)))
+        var message = _messages[IdOf(row.Body)];
+        if (message.In.ContainsKey(row.Mailbox.Value) || _spool.ContainsValue((row.Mailbox.Value, IdOf(row.Body))))
         {
             throw new InvariantBrokenException("I2", $"Message {row.Body.Value} is spooled twice.");
         }
 
         message.WasSpooled = true;
-        _spool.Add(row.Id.Value, (row.Mailbox.Value, row.Body.Value));
+        _spool.Add(row.Id.Value, (row.Mailbox.Value, IdOf(row.Body)));
         Spooled++;
     }
 
@@ -299,7 +323,7 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, Events events)
         }
 
         if (!unit.Operations.OfType<StoreOperation.InsertMessage>().Any(
-            insert => insert.Mailbox.Value == row.Mailbox && insert.Body.Value == row.Body))
+            insert => insert.Mailbox.Value == row.Mailbox && IdOf(insert.Body) == row.Body))
         {
             throw new InvariantBrokenException("I1", $"Row {taken.Id.Value} was taken without its message.");
         }

@@ -10,6 +10,7 @@ using MailCluster.Shared.Cluster;
 using MailCluster.Simulation.Store;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Simulation;
@@ -177,6 +178,8 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
 
     public NodeStore Store { get; private set; } = null!;
 
+    public SimulatedSettings? Settings { get; private set; }
+
     public MessageAcceptor Acceptor { get; private set; } = null!;
 
     public Maildrops Maildrops { get; private set; } = null!;
@@ -209,9 +212,10 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
             shards, Store, Store.Committer, new MailboxOptions(), new MailboxMetrics(meters), log, null, Member.Owners);
         Maildrops = new Maildrops(region, new MaildropLinkOptions(), new MaildropMetrics(meters));
         Folders = new OpenFolders(new NodeFolderStore(Store, _world.Database.Rows), region);
-        var spool = new Spool(system, region, Store, SpoolPaces, new SpoolMetrics(meters), log);
-        Acceptor = new MessageAcceptor(
-            region, spool, Store, new DeliveryOptions(), time, new DeliveryMetrics(meters), log);
+        Settings = _world.Features.SettingsOf(Store, time);
+        var delivery = SimulatedDelivery.Start(region, Store, Store, meters, log, SpoolPaces, Folders, Settings);
+        var spool = delivery.GetRequiredService<Spool>();
+        Acceptor = delivery.GetRequiredService<MessageAcceptor>();
         Limits = new SourceLimits(shards, new SourceLimitOptions(), new LimitsMetrics(meters), log);
         var residents = new ShardResidents(new MailResidents(region, spool), Limits.Residents!);
         await Member.StartAsync(this, residents, this);

@@ -27,4 +27,16 @@ internal enum Planted
 
     /// <summary>A move between mailboxes removes the original before it makes the copy.</summary>
     MoveRemovesFirst,
+
+    /// <summary>The nodes find no address for the delivery fields.</summary>
+    NoDeliveryFields,
+
+    /// <summary>The nodes run no Sieve script.</summary>
+    NoScripts,
+
+    /// <summary>The nodes make no archive copy.</summary>
+    NoArchive,
+
+    /// <summary>The nodes deliver to a held mailbox.</summary>
+    IgnoredHold,
 }

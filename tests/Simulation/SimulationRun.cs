@@ -75,7 +75,7 @@ internal static class SimulationRun
             await world.BalancedAsync();
         }
 
-        var clients = new List<Task>();
+        var clients = new List<Task> { world.Features.EndHoldAsync() };
         void Start(int count, Func<Chance, Task> live)
         {
             for (; count > 0; count--)

@@ -44,6 +44,12 @@ public sealed class SimulationTests
         Assert.True(summary.Totals["removed"] > 5 * seeds && summary.Totals["refused"] > 2 * seeds);
         Assert.True(summary.Totals["folder reads"] > 20 * seeds && summary.Totals["flag changes"] > 2 * seeds);
         Assert.True(summary.Totals["moves"] > 2 * seeds && summary.Totals["failed moves"] > seeds / 10);
+        string[] copies =
+        [
+            "plain directly", "flagged directly", "flagged from the spool", "redirected from the spool",
+            "archive from the spool", "held",
+        ];
+        Assert.All(copies, kind => Assert.True(summary.Totals.GetValueOrDefault(kind) >= seeds / 10, kind));
     }
 
     /// <summary>In these runs, a mailbox changes between two subscriptions.</summary>
@@ -69,6 +75,10 @@ public sealed class SimulationTests
     [InlineData("BodyTakenTwice", "I2")]
     [InlineData("TrustedNotifications", "I11")]
     [InlineData("MoveRemovesFirst", "I1")]
+    [InlineData("NoDeliveryFields", "I14")]
+    [InlineData("NoScripts", "Sieve")]
+    [InlineData("NoArchive", "I1")]
+    [InlineData("IgnoredHold", "hold")]
     public void A_planted_bug_is_found(string name, string invariant)
     {
         var planted = Enum.Parse<Planted>(name);

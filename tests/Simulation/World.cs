@@ -35,7 +35,6 @@ internal sealed class World
         Events = new Events(Scheduler, trace);
         Tables = new SimulatedClusterDatabase(Scheduler, Chance.Between(1, 1_000_000), Plan.Shards);
         Sharding = new SimulatedSharding(Tables, Chance.Between(1, 1_000_000));
-        Mail = new MailLedger(Tables.Find, Events);
         Permits = new PermitLedger(Events);
         Database = new MailDatabase(Scheduler, Tables, Chance.Split(), Committed, Break)
         {
@@ -47,12 +46,15 @@ internal sealed class World
                 TakesBodiesAgain = planted == Planted.BodyTakenTwice,
             },
         };
-        Mailboxes = 
+        ImmutableArray<MailboxId> all =
         [
             .. Enumerable.Range(1, 10_000).Select(number => new MailboxId(number))
-                .Where(mailbox => mailbox.Shard < Plan.Shards).Take(Plan.MailboxesOfTenants.Sum()),
+                .Where(mailbox => mailbox.Shard < Plan.Shards).Take(Plan.MailboxesOfTenants.Sum() + 2),
         ];
-        foreach (var mailbox in Mailboxes)
+        Mailboxes = all[..^2];
+        Features = new MailFeatures(this, all, new Chance(~seed));
+        Mail = new MailLedger(Tables.Find, Database.Rows, Features, Events);
+        foreach (var mailbox in all)
         {
             Mail.Add(mailbox);
             Database.Rows.Add(mailbox);
@@ -81,6 +83,8 @@ internal sealed class World
     public MailDatabase Database { get; }
 
     public SimulatedNetwork Network { get; }
+
+    public MailFeatures Features { get; }
 
     public MailLedger Mail { get; }
 
@@ -113,6 +117,7 @@ internal sealed class World
             new("acknowledged", Mail.Acknowledged),
             new("delivered", Mail.Delivered),
             new("spooled", Mail.Spooled),
+            new("held", Mail.Held),
             new("opened", Mail.Opened),
             new("removed", Mail.Removed),
             new("recovered replies", Database.Rows.Receipts.Recovered),

@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Accounts;

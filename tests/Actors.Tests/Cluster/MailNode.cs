@@ -10,6 +10,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Cluster;
@@ -39,10 +40,10 @@ internal sealed class MailNode
             homes: Homes);
         Maildrops = new Maildrops(
             Region, options ?? new MaildropLinkOptions(), new MaildropMetrics(meters));
-        var spool = new Spool(
-            system, Region, run.Database.Spool, new SpoolOptions(), new SpoolMetrics(meters), log);
-        Acceptor = new MessageAcceptor(
-            Region, spool, run.Database, run.DeliveryOptions, run.Scheduler.Time, new DeliveryMetrics(meters), log);
+        var delivery =
+            SimulatedDelivery.Start(Region, run.Database, run.Database.Spool, meters, log, run.DeliveryOptions);
+        var spool = delivery.GetRequiredService<Spool>();
+        Acceptor = delivery.GetRequiredService<MessageAcceptor>();
         Importer = new MessageImporter(
             Region, run.Database, new DeliveryOptions(), run.Scheduler.Time, new DeliveryMetrics(meters));
         Residents = new ShardResidents(new MailResidents(Region, spool));

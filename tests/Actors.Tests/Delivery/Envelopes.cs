@@ -4,7 +4,7 @@ using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Actors.Tests.Delivery;
 
-/// <summary>Builds transactions with one recipient per mailbox.</summary>
+/// <summary>Builds transactions with one recipient per mailbox. They ask for no bounces.</summary>
 internal static class Envelopes
 {
     public static SmtpTransaction To(params ReadOnlySpan<MailboxId> mailboxes)
@@ -13,7 +13,7 @@ internal static class Envelopes
         for (var i = 0; i < recipients.Length; i++)
         {
             var name = "user" + mailboxes[i].Value.ToString(CultureInfo.InvariantCulture);
-            recipients[i] = new(new SmtpPath(name, "example.test"), [mailboxes[i]]);
+            recipients[i] = new(new SmtpPath(name, "example.test"), [mailboxes[i]]) { Notify = NotifyOn.Never };
         }
 
         return new SmtpTransaction(

@@ -142,6 +142,7 @@ public sealed class SqliteDeliveryTests : IAsyncLifetime
         _meters.Dispose();
     }
 
+    /// <summary>Uses the released constructors, which no other test does.</summary>
     private async Task OpenAsync()
     {
         _store = await _engine.OpenAsync(TimeProvider.System);

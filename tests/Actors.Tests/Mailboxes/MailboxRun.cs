@@ -12,6 +12,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Mailboxes;
@@ -88,18 +89,10 @@ internal sealed class MailboxRun : IDisposable
                 Store,
                 new QuotaMetrics(_meters)));
         Maildrops = new Maildrops(Region);
-        Spool = new Spool(
-            system, Region, Store.Spool, _spoolOptions, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
-            trace: Trace);
-        Acceptor = new MessageAcceptor(
-            Region,
-            Spool,
-            Store,
-            new DeliveryOptions(),
-            Scheduler.Time,
-            new DeliveryMetrics(_meters),
-            NullLoggerFactory.Instance,
-            trace: Trace);
+        var delivery = SimulatedDelivery.Start(
+            Region, Store, Store.Spool, _meters, NullLoggerFactory.Instance, _spoolOptions, Trace);
+        Spool = delivery.GetRequiredService<Spool>();
+        Acceptor = delivery.GetRequiredService<MessageAcceptor>();
         Importer = new MessageImporter(
             Region, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters));
     }

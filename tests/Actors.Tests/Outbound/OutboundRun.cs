@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Limits;
@@ -10,7 +9,6 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tests.Accounts;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -19,6 +17,7 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Actors.Tests.Outbound;
@@ -124,26 +123,17 @@ internal sealed class OutboundRun : IDisposable
         var region = new MailboxRegion(
             shards, Store, committer, new MailboxOptions(), new MailboxMetrics(_meters),
             NullLoggerFactory.Instance);
-        var metrics = new OutboundMetrics(_meters);
-        var directory = new AccountDirectory(
-            _directory, new AccountOptions { ForwardsElsewhere = true }, Scheduler.Time, new AccountMetrics(_meters));
-        var senders = new ForwardedSenders(new SenderRewriting([new byte[] { 1, 2, 3 }]), directory);
-        Routes = new RecipientRoutes(directory, senders, Scheduler.Time);
-        var notifications = Tells = new OutboundTells();
-        var spool = new Spool(
-            system, region, Store.Spool, QuietSpool, new SpoolMetrics(_meters), NullLoggerFactory.Instance,
-            trace: Trace, elsewhere: new ElsewhereRows(
-                Store.Spool, notifications, _options, metrics, Scheduler.Time, NullLoggerFactory.Instance));
-        var reports = new SenderReports(
-            Routes, new Bodies(Store, this), Store.Spool, "mx.example.test", _options, metrics, Scheduler.Time,
-            NullLoggerFactory.Instance);
-        Acceptor = new MessageAcceptor(
-            region, spool, Store, new DeliveryOptions(), Scheduler.Time, new DeliveryMetrics(_meters),
-            NullLoggerFactory.Instance, answers: new DeliveryAnswers(reports, null, spool, Scheduler.Time));
+        var delivery = SimulatedDelivery.Start(
+            region, new Bodies(Store, this), Store.Spool, _meters, NullLoggerFactory.Instance, QuietSpool, _options,
+            Trace, new SimulatedSettings(Scheduler.Time) { Directory = _directory });
+        Routes = delivery.GetRequiredService<RecipientRoutes>();
+        Tells = delivery.GetRequiredService<OutboundTells>();
+        Acceptor = delivery.GetRequiredService<MessageAcceptor>();
         Queue = new OutboundMail(
-            system, () => Hosts, Store.Spool, committer, reports, senders, spool, LoneHomes.Instance, notifications,
-            _options,
-            metrics, NullLoggerFactory.Instance, Trace, limits, standings: null, trial: new(false, () => IsTrial));
+            system, () => Hosts, Store.Spool, committer, delivery.GetRequiredService<SenderReports>(),
+            delivery.GetRequiredService<ForwardedSenders>(), delivery.GetRequiredService<Spool>(), LoneHomes.Instance,
+            Tells, _options, delivery.GetRequiredService<OutboundMetrics>(), NullLoggerFactory.Instance, Trace, limits,
+            standings: null, trial: new(false, () => IsTrial));
     }
 
     /// <summary>Submits a message from Alice, as a mail client would.</summary>

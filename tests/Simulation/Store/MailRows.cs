@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -13,7 +14,7 @@ internal sealed class MailRows
     private readonly SortedDictionary<long, Box> _boxes = [];
     private readonly SortedDictionary<long, SpoolRow> _spool = [];
     private readonly HashSet<long> _tokens = [];
-    private readonly HashSet<long> _bodies = [];
+    private readonly Dictionary<long, string> _bodies = [];
     private int _taken;
 
     public MailRows() => Outbound = new SimulatedOutbound(() => _spool.Values);
@@ -36,7 +37,10 @@ internal sealed class MailRows
 
     public void Add(MailboxId mailbox) => _boxes.Add(mailbox.Value, new Box());
 
-    public bool HasBody(BodyId body) => _bodies.Contains(body.Value);
+    public bool HasBody(BodyId body) => _bodies.ContainsKey(body.Value);
+
+    /// <summary>Returns null for the message of an IMAP copy, whose body is not simulated.</summary>
+    public string? TextOf(BodyId body) => _bodies.GetValueOrDefault(body.Value);
 
     public bool HasToken(long token) => _tokens.Contains(token);
 
@@ -66,7 +70,11 @@ internal sealed class MailRows
             switch (operation)
             {
                 case StoreOperation.InsertBody body:
-                    _bodies.Add(body.Body.Value);
+                    _bodies[body.Body.Value] = Encoding.ASCII.GetString(body.Head.Span);
+                    break;
+                case StoreOperation.InsertCopyBody copy:
+                    _bodies[copy.Body.Value] = Encoding.ASCII.GetString(copy.Head)
+                        + _bodies[copy.Source.Value][(copy.Head.Length - copy.Added)..];
                     break;
                 case StoreOperation.InsertMessage message:
                     _boxes[message.Mailbox.Value].Insert(message);
@@ -155,7 +163,7 @@ internal sealed class MailRows
             case StoreOperation.InsertBody body:
                 // A primary key also holds within a transaction. A message can be forwarded to a shard that then moves
                 // to the accepting node, whose spool commit shares a transaction with the delivery.
-                var isTaken = _bodies.Contains(body.Body.Value)
+                var isTaken = _bodies.ContainsKey(body.Body.Value)
                     || written.OfType<StoreOperation.InsertBody>().Any(earlier => earlier.Body == body.Body);
                 return isTaken && !TakesBodiesAgain ? "body committed before" : null;
             case StoreOperation.DeleteMessages delete:

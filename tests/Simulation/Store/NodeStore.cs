@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -121,8 +122,11 @@ internal sealed class NodeStore : IMailboxStore, IBodyStore, ISpoolStore, IOutbo
         throw new NotSupportedException();
 
     public ValueTask<int> ReadAsync(
-        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) => ReadAsync(() =>
+    {
+        var rest = _database.Rows.TextOf(body).AsSpan((int)offset);
+        return Encoding.ASCII.GetBytes(rest[..Math.Min(rest.Length, destination.Length)], destination.Span);
+    });
 
     public ValueTask ReadStagedAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>

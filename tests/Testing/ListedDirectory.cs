@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Actors.Tests.Accounts;
+namespace MailCluster.Testing;
 
 /// <summary>An in-memory directory that counts its lookups and can be made unavailable.</summary>
 internal sealed class ListedDirectory : IDirectoryStore
