@@ -67,7 +67,7 @@ internal static class ImapResponses
             : folder.IsUnselectable ? "\\Noselect " : "");
         output.Say(folder.HasChildren switch { true => "\\HasChildren", false => "\\HasNoChildren", _ => "" });
         output.Say(saysSubscribed && folder.IsSubscribed ? " \\Subscribed" : "");
-        output.Say(folder.Row?.SpecialUse is { } use ? " " + use : "");
+        output.Say(folder.Row?.AnnouncedUse is { } use ? " " + use : "");
         output.Say(") \"/\" ");
         output.SayFolder(folder.Name, isUtf8);
     }

@@ -1,5 +1,6 @@
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Learning;
 
@@ -45,7 +46,7 @@ internal static class LessonRules
 
     public static FolderRole RoleOf(FolderRow folder)
     {
-        var top = Array.Find(folder.Name.Split('/'), static level => !Is(level, "INBOX"));
+        var top = Array.Find(FolderAccess.OwnName(folder).Split('/'), static level => !Is(level, "INBOX"));
         return Is(folder.SpecialUse, SpecialUses.Trash) || Is(top, TrashNames) ? FolderRole.Trash
             : Is(folder.SpecialUse, SpecialUses.Junk) || Is(top, JunkNames) ? FolderRole.Junk
             : folder.Id == FolderId.Inbox ? FolderRole.Inbox : FolderRole.Other;

@@ -12,12 +12,9 @@ internal sealed record FolderAccess(MailboxId Owner, string Address, AccessRight
 {
     public bool IsInNamespace => Root.Length > 0;
 
-    /// <summary>
-    /// Returns the owner's folder as the caller sees it. In the namespace it has no special use, because a client would
-    /// file its user's private mail there (RFC 6154 §7).
-    /// </summary>
+    /// <summary>Returns the owner's folder under the name that the caller sees.</summary>
     public FolderRow Show(FolderRow folder) => IsInNamespace
-        ? folder with { Name = $"{Root}{FolderName.Separator}{folder.Name}", SpecialUse = null, Access = this }
+        ? folder with { Name = $"{Root}{FolderName.Separator}{folder.Name}", Access = this }
         : folder with { Access = this };
 
     /// <summary>Returns the name that the folder has for its owner.</summary>

@@ -83,7 +83,10 @@ internal static class Copy
         var put = isMove ? Moving(messages, view, to.Id)
             : new MailboxChange.Put(to.Id, [.. messages.Select(message => Of(message, view))]);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
+
+        // Another user's Trash has extra room only for that user's own messages.
         var isToTrash = !session.Selection!.Is(to)
+            && (to.Access is not { IsInNamespace: true } || to.Access.Owner == session.Selection.Access?.Owner)
             && string.Equals(to.SpecialUse, SpecialUses.Trash, StringComparison.OrdinalIgnoreCase);
         var change = new ImapEffect.Change(put, octets)
         {

@@ -45,7 +45,7 @@ internal static class GetMetadata
 
     private static void Respond(ImapSession session, FolderRow? folder, Request request, Annotation[] stored)
     {
-        if (folder?.SpecialUse is { } use)
+        if (folder?.AnnouncedUse is { } use)
         {
             stored = [.. stored, new(Annotation.SpecialUse, Encoding.ASCII.GetBytes(use))];
         }

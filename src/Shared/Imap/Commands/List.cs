@@ -190,7 +190,7 @@ internal static class List
             var parents = _isRecursive ? folders.AboveMissed(patterns) : null;
             return folders.Matching(patterns).Where(folder =>
                 (!IsSubscribed || folder.IsSubscribed || parents?.Contains(folder.Name) == true)
-                && (!_isSpecialUse || folder.Row?.SpecialUse is not null));
+                && (!_isSpecialUse || folder.Row?.AnnouncedUse is not null));
         }
 
         public void Write(ImapSession session, ListedFolder folder)

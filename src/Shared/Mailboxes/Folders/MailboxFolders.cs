@@ -26,6 +26,12 @@ public sealed record FolderRow(
     internal FolderAccess? Access { get; init; }
 
     internal AccessRights Rights => Access?.Rights ?? AccessRights.Owner;
+
+    /// <summary>
+    /// The special use that a client is told. The shared namespace shows none, because a client would file its user's
+    /// private mail there (RFC 6154 §7). The server's own rules use <see cref="SpecialUse"/>.
+    /// </summary>
+    internal string? AnnouncedUse => Access is { IsInNamespace: true } ? null : SpecialUse;
 }
 
 /// <param name="Octets">The total size of the messages as they are sent to clients.</param>
