@@ -79,6 +79,7 @@ internal sealed class ShareOperations(
                 });
             }
 
+            caller.Warn(AccessRules.LacksLookup(rights) ? AccessRules.NoEffect : null);
             var parts = await FindAsync(user, new(kind, wanted.Name), wanted.Subfolders, cancellationToken);
             return parts.Refusal ?? await grants.SetAsync(
                 caller, "share.add", user, parts.Value!, wanted.Grantee, rights, cancellationToken);

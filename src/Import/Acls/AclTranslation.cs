@@ -47,6 +47,11 @@ internal sealed class AclTranslation(string owner, IReadOnlyDictionary<string, s
             }
         }
 
+        foreach (var (grantee, rights) in grants.Where(static grant => AccessRules.LacksLookup(grant.Value)))
+        {
+            warn($"{grantee} gets the rights {RightsText.Format(rights)}. {AccessRules.NoEffect}");
+        }
+
         return grants;
     }
 

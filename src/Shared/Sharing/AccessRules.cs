@@ -12,6 +12,12 @@ internal static class AccessRules
 
     public const AccessRights Moving = AccessRights.DeleteMessages | AccessRights.Expunge;
 
+    /// <summary>The warning for a grant that <see cref="LacksLookup"/>.</summary>
+    public const string NoEffect = "A grant without the right l has no effect, unless another grant gives l.";
+
+    public static bool LacksLookup(AccessRights rights) =>
+        rights != AccessRights.None && !rights.Has(AccessRights.Lookup);
+
     /// <summary>Without the right to list it, a folder looks like one that does not exist.</summary>
     public static AccessDenial? Check(AccessRights rights, AccessRights needed) =>
         !rights.Has(AccessRights.Lookup) ? AccessDenial.NotFound : rights.Has(needed) ? null : AccessDenial.NoRight;

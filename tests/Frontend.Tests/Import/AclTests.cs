@@ -19,6 +19,7 @@ public sealed class AclTests
     [InlineData("user=bob lr\ngroup-override=off", "", 1)]
     [InlineData("user=bob lr\nuser=cy lr\n-user=bob@x.test r", "bob@x.test=l cy@x.test=lr", 2)]
     [InlineData("user=bob lri\n-anyone i", "bob@x.test=lr", 2)]
+    [InlineData("user=bob rw", "bob@x.test=rw", 1)]
     public void A_file_gives_nobody_more_rights_than_dovecot(string file, string expected, int warningCount)
     {
         List<string> warnings = [];

@@ -1,3 +1,4 @@
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Shared.Imap.Commands;
@@ -34,8 +35,29 @@ internal static class SetAcl
 
             session.Ask(
                 new ImapEffect.WriteAcl(folder, identifier, change),
-                _ => session.Ok($"{session.CommandName} completed"));
+                _ => Complete(session, folder, identifier, change));
         });
+
+    /// <summary>Warns if the grant is left without "l". After "+" or "-", only the stored rights show that.</summary>
+    private static void Complete(ImapSession session, FolderRow folder, string identifier, RightsChange change)
+    {
+        if (change.Added.Has(AccessRights.Lookup) || change == RightsChange.To(change.Added))
+        {
+            Reply(change.Added);
+            return;
+        }
+
+        var name = Grantee.Complete(identifier, folder.Access?.Address ?? session.Identity!.Address);
+        session.Ask(new ImapEffect.ReadAcl(folder), grants => Reply(
+            Array.Find(grants, grant => grant.Identifier.Equals(name, StringComparison.OrdinalIgnoreCase))?.Rights
+            ?? AccessRights.None));
+
+        void Reply(AccessRights rights)
+        {
+            var warns = AccessRules.LacksLookup(rights);
+            session.Ok(warns ? AccessRules.NoEffect : $"{session.CommandName} completed", warns ? "ALERT" : null);
+        }
+    }
 
     private static void Execute(ImapSession session, ref ImapArguments arguments)
     {
