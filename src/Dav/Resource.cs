@@ -55,8 +55,7 @@ internal sealed record Resource(
     /// <summary>Whether the user may change this item, or the items of this collection.</summary>
     public bool IsWritable => IsOwn || Share?.MayWrite(Item) == true;
 
-    /// <summary>Items have other ETags at the level "busy", so a client fetches them when the level changes.</summary>
-    public string? ETag => Item is { } item ? Tag(item.Version, Share is { ShowsDetails: false } ? "-busy" : "")
+    public string? ETag => Item is { } item ? ItemTag(item.Version)
         : Source is not null ? $"\"{Source.SyncToken}\""
         : Collection is not null ? Tag(Collection.Version, TagSuffix)
         : null;
@@ -81,6 +80,10 @@ internal sealed record Resource(
             _ => ResourceKinds.Inbox,
         },
         collection);
+
+    /// <summary>Levels that show other data have other ETags, so a client fetches the items after a change.</summary>
+    public string ItemTag(long version) =>
+        Tag(version, Share is { ShowsDetails: false } ? "-busy" : Share is { ShowsPrivate: true } ? "-manage" : "");
 
     public bool Is(ResourceKinds kinds) => (Kind & kinds) != 0;
 

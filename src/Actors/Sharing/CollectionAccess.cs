@@ -14,6 +14,11 @@ internal enum CollectionLevel
     Busy,
     Read,
     Write,
+
+    /// <summary>
+    /// A member who may write also sees and changes private events, because a shared mailbox has no owner who could.
+    /// </summary>
+    Manage,
 }
 
 /// <summary>A calendar or address book of somebody else, as one reader sees it.</summary>
@@ -27,8 +32,10 @@ internal sealed record SharedCollection(
 
     public bool ShowsDetails => Level != CollectionLevel.Busy;
 
+    public bool ShowsPrivate => Level == CollectionLevel.Manage;
+
     /// <param name="item">The item that is replaced or deleted, or null for a new one.</param>
-    public bool MayWrite(CollectionItem? item = null) => Level == CollectionLevel.Write && item?.IsPrivate != true;
+    public bool MayWrite(CollectionItem? item = null) => Level >= CollectionLevel.Write && item?.IsPrivate != true;
 }
 
 /// <summary>
@@ -94,7 +101,10 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
             return null;
         }
 
-        var level = rights.Has(AccessRights.Writer) ? CollectionLevel.Write
+        var manages = first.Collection.Kind == CollectionKind.Calendar && all.Any(
+            static grant => grant.Share.Part == SharedPart.Mailbox && grant.Share.Rights.Has(AccessRights.Member));
+        var level = manages ? CollectionLevel.Manage
+            : rights.Has(AccessRights.Writer) ? CollectionLevel.Write
             : rights.Has(AccessRights.Reader) ? CollectionLevel.Read
             : CollectionLevel.Busy;
         var (collection, address) = (first.Collection, first.Share.OwnerAddress);

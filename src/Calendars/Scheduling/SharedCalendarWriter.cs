@@ -31,7 +31,7 @@ internal sealed class SharedCalendarWriter(
         {
             var (data, before) =
                 (CalendarObject.Load(put.Data), stored is null ? null : CalendarObject.Load(stored.Data));
-            if (PublishedView.IsPrivate(data.Root))
+            if (!shared.ShowsPrivate && PublishedView.IsPrivate(data.Root))
             {
                 // The writer could neither see nor correct the event afterwards.
                 return new(Failed) { Denial = "Only the calendar's owner can make an event private or confidential." };

@@ -16,7 +16,8 @@ internal static class SharedView
     public static CollectionItem? Of(SharedCollection shared, CollectionItem item)
     {
         var root = CalendarObject.Load(item.Data).Root;
-        var (view, isPrivate) = (new PublishedView(shared.OwnerAddress, null), PublishedView.IsPrivate(root));
+        var view = new PublishedView(shared.OwnerAddress, null);
+        var isPrivate = !shared.ShowsPrivate && PublishedView.IsPrivate(root);
         if (!shared.ShowsDetails)
         {
             view.ShowBusyTimes(root);

@@ -78,7 +78,7 @@ internal static class ItemMethods
 
         // Without an ETag, the client fetches what the server has changed (RFC 4791 §5.3.4).
         request.Response.Headers.ETag =
-            write.IsModified || content.Repaired is not null ? null : Resource.Tag(written.Version);
+            write.IsModified || content.Repaired is not null ? null : parent.ItemTag(written.Version);
         AddScheduleTag(request.Response, written.ScheduleTag);
         return request.Done(written.IsNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent);
     }
