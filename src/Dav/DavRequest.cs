@@ -62,7 +62,7 @@ internal sealed class DavRequest(HttpContext http, DavPath path, SaslIdentity us
         {
             case PathKind.Principal:
                 return await services.Directory.FindLoginAsync(target.Owner, Aborted) is { Suspended: false } account
-                    && account.Tenant == user.Tenant
+                    && await services.Access.CanFindAsync(user, account)
                     ? new(target, ResourceKinds.Principal) { Address = account.Address, FullName = account.DisplayName }
                     : null;
             case PathKind.Collection when target is { IsContacts: false, Collection: Collection.OutboxName }:

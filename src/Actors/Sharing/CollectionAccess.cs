@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
@@ -42,7 +43,7 @@ internal sealed record SharedCollection(
 /// Decides what a user may do in the calendars and address books of others. Each call reads the grants from the store,
 /// so a right that is taken away is gone at the next request on every node (invariant I11).
 /// </summary>
-/// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
+/// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore grants)
 {
     /// <summary>The owner's properties that a reader sees at every level, until the reader sets others.</summary>
@@ -65,6 +66,15 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
     /// <param name="name">The name in the reader's home.</param>
     public async ValueTask<SharedCollection?> FindAsync(AccountId reader, CollectionKind kind, string name) =>
         ReservedNames.ParseShared(name) is { } only ? Decide(await store.ListAsync(reader, kind, only)) : null;
+
+    /// <summary>
+    /// Returns whether the reader may see a user's principal and busy times. A hidden user shows them only to those who
+    /// have one of that user's calendars.
+    /// </summary>
+    public async ValueTask<bool> CanFindAsync(SaslIdentity reader, AccountRecord user) => user.Tenant == reader.Tenant
+        && (user.Id == reader.Account || !user.SwitchedOff.HasFlag(UserSwitches.Visible)
+            || (await grants.ListReceivedAsync(reader.Account, user.Id.Mailbox, ShareKind.Mailbox, ShareKind.Calendar))
+                .Any(static share => share.IsAvailable && share.Rights.Has(AccessRights.Lookup)));
 
     /// <summary>Changes the reader's own properties, at any level. Returns false if they would be too large.</summary>
     public ValueTask<bool> SetPropertiesAsync(

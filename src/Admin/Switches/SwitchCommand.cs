@@ -22,7 +22,7 @@ internal static class SwitchCommand
                 .AcceptOnlyFromAmong("on", "off", "default"));
         var command = new Command(
             "switches",
-            $"Sets or shows the {(isUser ? "user's" : "default")} switches for protocols, sending and forwarding")
+            $"Sets or shows the {(isUser ? "user's" : "default")} switches for protocols, sending and sharing")
         {
             owner, json,
         };

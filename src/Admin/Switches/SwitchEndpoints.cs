@@ -11,12 +11,12 @@ internal static class SwitchEndpoints
         admin.Tagged("Users").MapGet("/users/{address}/switches",
                 (string address, Caller caller, SwitchOperations switches, CancellationToken cancel) =>
                     switches.FindUserAsync(caller, address, cancel).OkAsync())
-            .Describe("getUserSwitches", "Shows a user's switches for protocols, sending and forwarding", 404);
+            .Describe("getUserSwitches", "Shows a user's switches for protocols, sending and sharing", 404);
         admin.Tagged("Users").MapPatch("/users/{address}/switches",
                 (string address, SwitchChange change, Caller caller, SwitchOperations switches,
                     CancellationToken cancel) =>
                     switches.SetUserAsync(caller, address, change, cancel).NoContentAsync())
-            .Describe("setUserSwitches", "Changes a user's switches for protocols, sending and forwarding", 404);
+            .Describe("setUserSwitches", "Changes a user's switches for protocols, sending and sharing", 404);
         admin.Tagged("Tenants").MapGet("/tenants/{name}/switches",
                 (string name, Caller caller, SwitchOperations switches, CancellationToken cancel) =>
                     switches.FindTenantAsync(caller, name, cancel).OkAsync())

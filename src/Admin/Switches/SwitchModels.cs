@@ -17,6 +17,8 @@ internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
         new(UserSwitches.Dav, "dav", "CalDAV and CardDAV"),
         new(UserSwitches.Sending, "sending", "Sending mail"),
         new(UserSwitches.OutsideForwarding, "outside-forwarding", "Forwarding to outside addresses"),
+        new(UserSwitches.Sharing, "sharing", "Sharing folders, calendars and address books"),
+        new(UserSwitches.Visible, "visible", "Visible to other users"),
     ];
 }
 
@@ -30,7 +32,8 @@ internal sealed record SwitchesView(IReadOnlyList<SwitchView> Items);
 
 /// <summary>Switches that no list names stay as they are.</summary>
 internal sealed record SwitchChange(
-    [property: Description("The switches to turn on: imap, pop3, smtp, sieve, dav, sending or outside-forwarding")]
+    [property: Description(
+        "The switches to turn on: imap, pop3, smtp, sieve, dav, sending, outside-forwarding, sharing or visible")]
     IReadOnlyList<string>? On = null,
     [property: Description("The switches to turn off")] IReadOnlyList<string>? Off = null,
     [property: Description("The switches that follow the default again")] IReadOnlyList<string>? Default = null)

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
@@ -5,8 +6,8 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Switches;
 
-/// <summary>Turns protocols, sending and outside forwarding on or off, for a user or as a tenant's default.</summary>
-internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store)
+/// <summary>Turns the <see cref="UserSwitches"/> on or off, for a user or as a tenant's default.</summary>
+internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store, ClusterUpgrade upgrade)
 {
     public Task<Outcome<SwitchesView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<SwitchesView>(async user =>
@@ -39,8 +40,15 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
                 await store.ChangeAsync(tenant.Id, null, old => Apply(old, own, audit), cancel), "tenant", name);
         });
 
-    private static Refusal? Check(SwitchChange change)
+    private Refusal? Check(SwitchChange change)
     {
+        if (!upgrade.IsPast07 && (BitsOf([.. change.On ?? [], .. change.Off ?? []]) & ~UserSwitches.Services) != 0)
+        {
+            return Refusal.Conflict(
+                "The cluster is being upgraded",
+                "Older nodes would ignore the switches sharing and visible. Upgrade all nodes.");
+        }
+
         var (names, known) = (change.Names(), NamedSwitch.All.Select(static one => one.Name).ToList());
         return names.Length > 0 && names.Intersect(known).Count() == names.Length ? null
             : Refusal.Invalid("The list of switches", $"Name one or more, each once: {string.Join(", ", known)}.");

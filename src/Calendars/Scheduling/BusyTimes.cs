@@ -1,5 +1,7 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Scheduling;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Content;
 using MailCluster.Calendars.Dates;
@@ -13,7 +15,8 @@ namespace MailCluster.Calendars.Scheduling;
 internal sealed record BusyAnswer(string Recipient, string Status, byte[]? Data = null);
 
 /// <summary>Answers a request for the busy times of users in the same tenant (RFC 6638 §5).</summary>
-internal sealed class BusyTimes(ICollectionStore store, CalendarUsers users, TimeProvider time)
+internal sealed class BusyTimes(
+    ICollectionStore store, CalendarUsers users, MailboxOwners owners, CollectionAccess access, TimeProvider time)
 {
     private const string Transparency = "{urn:ietf:params:xml:ns:caldav}schedule-calendar-transp";
 
@@ -45,8 +48,9 @@ internal sealed class BusyTimes(ICollectionStore store, CalendarUsers users, Tim
         var (answers, budget) = (new List<BusyAnswer>(), new WorkBudget(MaxEvents));
         foreach (var attendee in query.All("ATTENDEE"))
         {
-            // The answer does not show whether an address exists in another tenant.
-            if (await users.ColleagueAsync(attendee.Address, user.Tenant) is not { } mailbox)
+            // The answer does not show whether an address is hidden, or exists in another tenant.
+            if (await users.OwnerOfAsync(attendee.Address) is not { } mailbox
+                || await owners.FindAsync(mailbox) is not { } owner || !await access.CanFindAsync(user, owner))
             {
                 answers.Add(new(attendee.Value, "3.7;Invalid calendar user"));
                 continue;

@@ -4,7 +4,7 @@ using MailCluster.Dav.Xml;
 
 namespace MailCluster.Dav.Reports;
 
-/// <summary>The reports of RFC 3744 §9. They see only the users of the caller's tenant.</summary>
+/// <summary>The reports of RFC 3744 §9. They see only the visible users of the caller's tenant.</summary>
 internal static class PrincipalReports
 {
     /// <summary>Clients search while a person types an attendee's name, and show the first few matches.</summary>
@@ -64,7 +64,7 @@ internal static class PrincipalReports
         foreach (var (_, text) in terms.Where(term => isInScope && term.IsSearchable).Distinct())
         {
             var users = await request.Services.Search.FindUsersAsync(
-                new(text, request.User.Tenant, null, null, MatchesMax + 1), request.Aborted);
+                new(text, request.User.Tenant, null, null, MatchesMax + 1) { OnlyVisible = true }, request.Aborted);
             isTruncated |= users.Length > MatchesMax;
             foreach (var user in users.Take(MatchesMax).Where(static user => !user.IsSuspended))
             {

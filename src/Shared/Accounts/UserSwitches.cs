@@ -20,7 +20,16 @@ internal enum UserSwitches
 
     /// <summary>The user's forwarding, redirects and notifications to addresses outside the tenant.</summary>
     OutsideForwarding = 64,
-    All = 127,
+
+    /// <summary>The grants on the user's folders, calendars and address books, but not memberships.</summary>
+    Sharing = 128,
+
+    /// <summary>Other users find the user in searches, lists and requests for busy times.</summary>
+    Visible = 256,
+
+    /// <summary>The switches that containment turns off.</summary>
+    Services = Imap | Pop3 | Smtp | Sieve | Dav | Sending | OutsideForwarding,
+    All = Services | Sharing | Visible,
 }
 
 internal static class ProtocolSwitch

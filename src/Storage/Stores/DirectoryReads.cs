@@ -170,7 +170,7 @@ internal static class DirectoryReads
             HasNoLogin = isContained || isShared || (directoryKey is not null && row.Number(16) != 0),
             IsContained = isContained,
             Move = (MoveState)(row.NumberOrNull(21) ?? 0),
-            SwitchedOff = isContained ? UserSwitches.All : (UserSwitches)row.Number(20),
+            SwitchedOff = (UserSwitches)row.Number(20) | (isContained ? UserSwitches.Services : UserSwitches.None),
             ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
             AppPasswords = row.IsNull(12)
                 ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),

@@ -1,13 +1,18 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Selects one page of a search. A null value matches everything.</summary>
 /// <param name="Text">A part of the name or the address, in any letter case.</param>
 /// <param name="After">The last name or address of the previous page.</param>
-internal sealed record SearchFilter(string? Text, TenantId? Tenant, DomainId? Domain, string? After, int Limit);
+internal sealed record SearchFilter(string? Text, TenantId? Tenant, DomainId? Domain, string? After, int Limit)
+{
+    /// <summary>Leaves out hidden users. Every search on behalf of a mailbox user sets it.</summary>
+    public bool OnlyVisible { get; init; }
+}
 
 internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bool IsSuspended, long Octets)
 {
@@ -68,6 +73,11 @@ internal sealed class DirectorySearch(ISqlEngine engine)
             query.Where(UserSelection.States[state]);
         }
 
+        if (filter.OnlyVisible)
+        {
+            query.Where(Visibility.OfUser("x"));
+        }
+
         var withNames = filter.Text is not null && await CanSortAsync(filter, cancellationToken).ConfigureAwait(false);
         var direction = selection.IsDescending ? " DESC" : "";
         var page = selection.HasDefaultOrder ? Addresses(query, "account", filter, withNames)
@@ -120,6 +130,16 @@ internal sealed class DirectorySearch(ISqlEngine engine)
             .. rows.GroupBy(static row => row.Address, static row => row.Target)
                 .Select(static alias => new FoundAlias(alias.Key, [.. alias])),
         ];
+    }
+
+    /// <summary>Returns the first names of a tenant's groups that contain the text.</summary>
+    public ValueTask<ImmutableArray<string>> FindGroupsAsync(
+        TenantId tenant, string? text, int limit, CancellationToken cancellationToken)
+    {
+        var query = new Query();
+        var page = Names(query, "user_group", "tenant", new(text, tenant, null, null, limit), "");
+        return ListAsync(
+            $"SELECT p.name FROM ({page}) p ORDER BY p.folded", query, static row => row.Text(0), cancellationToken);
     }
 
     public ValueTask<ImmutableArray<FoundDomain>> FindDomainsAsync(
@@ -176,7 +196,7 @@ internal sealed class DirectorySearch(ISqlEngine engine)
         $"(SELECT CAST(coalesce(sum(u.{column}), 0) AS bigint) FROM usage_total u "
         + $"WHERE u.month = {month} AND u.scope {scope})";
 
-    /// <summary>Selects a page of the table "domain" or "tenant".</summary>
+    /// <summary>Selects a page of the table "domain", "tenant" or "user_group".</summary>
     private static string Names(Query query, string table, string tenantColumn, SearchFilter filter, string after)
     {
         query.Where($"x.folded > {query.Add(after)}");

@@ -22,14 +22,19 @@ internal sealed class TenantBookStore(ISqlEngine engine)
 {
     private const string Changes = "SELECT version, stamp, entry FROM tenant_book_change WHERE tenant = $1 ";
 
-    private const string Users =
-        "SELECT a.id AS id, a.display_name AS name, a.local_part || '@' || d.name AS address FROM account a "
-        + "JOIN domain d ON d.id = a.domain WHERE a.tenant = $1 AND NOT a.suspended AND a.folded <> 'postmaster'";
-
     private const string Groups =
         "SELECT -g.id, g.name, (SELECT min(l.local_part || '@' || d.name) FROM group_address l "
         + "JOIN domain d ON d.id = l.domain WHERE l.user_group = g.id AND d.tenant = g.tenant) "
-        + "FROM user_group g WHERE g.tenant = $1";
+        + $"FROM user_group g WHERE g.tenant = $1 AND {Visibility.OfGroup}";
+
+    private static readonly string Users =
+        "SELECT a.id AS id, a.display_name AS name, a.local_part || '@' || d.name AS address FROM account a "
+        + "JOIN domain d ON d.id = a.domain WHERE a.tenant = $1 AND NOT a.suspended AND a.folded <> 'postmaster' "
+        + $"AND {Visibility.OfUser("a")}";
+
+    /// <inheritdoc cref="Visibility.IsOpenAsync"/>
+    public ValueTask<bool> IsOpenAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => Visibility.IsOpenAsync(session, tenant), cancellationToken);
 
     /// <summary>Returns the last change, or null if the tenant has turned the book off.</summary>
     public ValueTask<BookChange?> FindLastAsync(TenantId tenant, CancellationToken cancellationToken) =>
@@ -67,7 +72,7 @@ internal sealed class TenantBookStore(ISqlEngine engine)
         TenantId tenant, long[] ids, CancellationToken cancellationToken) => ListAsync(
 
         // The sum keeps the planner from reading the whole tenant through its index.
-        $"{Users.Replace("a.tenant", "a.tenant + 0", StringComparison.Ordinal)} AND a.id = ANY ($2) "
+        $"{Users.Replace("a.tenant =", "a.tenant + 0 =", StringComparison.Ordinal)} AND a.id = ANY ($2) "
         + $"UNION ALL {Groups} AND g.id = ANY ($3)",
         [tenant.Value, ids, Array.ConvertAll(ids, static id => -id)], cancellationToken);
 

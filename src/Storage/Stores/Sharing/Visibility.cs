@@ -1,0 +1,49 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <summary>
+/// Decides whom a mailbox user can find. 256 is <see cref="UserSwitches.Visible"/>, which the triggers of the tenant's
+/// address book know too.
+/// </summary>
+internal static class Visibility
+{
+    /// <summary>The condition that the group "g" is visible. Groups follow the tenant's default.</summary>
+    public const string OfGroup = "((SELECT v.switches_off FROM tenant v WHERE v.id = g.tenant) & 256) = 0";
+
+    /// <summary>Returns the condition that the account with this alias is visible.</summary>
+    public static string OfUser(string alias) =>
+        $"(({alias}.switches_off | ((SELECT v.switches_off FROM tenant v WHERE v.id = {alias}.tenant) "
+        + $"& (~{alias}.switches_on))) & 256) = 0";
+
+    /// <summary>Returns whether the tenant's users may list each other, and so share with all at once.</summary>
+    public static async ValueTask<bool> IsOpenAsync(ISqlSession session, TenantId tenant) =>
+        await session.NumberAsync(
+            "SELECT id FROM tenant WHERE id = $1 AND address_book <> 0 AND (switches_off & 256) = 0", tenant.Value)
+            .ConfigureAwait(false) is not null;
+
+    /// <summary>
+    /// Like <see cref="ShareStore.FindGranteeAsync"/>. For a user, a hidden grantee does not exist, unless the owner
+    /// already shares something with that grantee.
+    /// </summary>
+    /// <param name="isForUser">False for an administrator.</param>
+    public static async ValueTask<Grantee?> FindGranteeAsync(
+        ISqlSession session, AccountRecord owner, string identifier, bool isForUser)
+    {
+        var found = await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false);
+        if (!isForUser || found is not { } grantee || grantee == Grantee.Of(owner.Id)
+            || grantee == Grantee.Of(owner.Tenant))
+        {
+            return found;
+        }
+
+        var visible = grantee.IsUser ? $"SELECT a.id FROM account a WHERE a.id = $1 AND {OfUser("a")}"
+            : $"SELECT g.id FROM user_group g WHERE g.id = (0 - $1) / 2 AND {OfGroup}";
+        return await session.NumberAsync(
+            $"{visible} UNION ALL SELECT mailbox FROM share WHERE grantee = $1 AND mailbox = $2 LIMIT 1",
+            grantee.Value, owner.Id.Value).ConfigureAwait(false) is null ? null : grantee;
+    }
+}
