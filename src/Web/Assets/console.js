@@ -93,10 +93,12 @@ document.addEventListener("input", async ({ target }) => {
   if (target.dataset?.suggest) {
     const text = target.value;
     await new Promise((resolve) => setTimeout(resolve, 250));
-    const url = `${target.dataset.suggest}?q=${encodeURIComponent(text)}`;
+    const url = new URL(target.dataset.suggest, location.href);
+    url.searchParams.set("q", text);
     const response = text === target.value && await fetch(url, { redirect: "error" }).catch(() => null);
     if (response?.ok && text === target.value) {
-      target.list.replaceChildren(...(await response.text()).split("\n").map((name) => new Option("", name)));
+      const rows = (await response.text()).split("\n").map((line) => line.split("\t"));
+      target.list.replaceChildren(...rows.map(([value, label]) => new Option(label, value)));
     }
   }
 });

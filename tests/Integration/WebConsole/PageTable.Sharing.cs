@@ -8,6 +8,7 @@ internal static partial class PageTable
             new FormRow("folder", Who.Owners, "name=Sent&grantee=anyone&level=write&subfolders=on"),
             new FormRow("collection", Who.Owners, "collection=calendars/default&grantee=anyone&level=read"),
             new FormRow("remove", Who.Owners, "kind=calendar&name=default&grantee=anyone")) { Prepare = ShareAsync },
+        new("/user/sharing/people?address={user}", Who.Owners) { IsShown = false },
         new("/user/sharing/received?address={user}", Who.LoggedIn, new FormRow("unhide", Who.Owners))
         {
             Prepare = ShareAsync,
