@@ -8,7 +8,7 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Admin.AutoReplies;
 
 /// <summary>Manages out-of-office replies (RFC 3834).</summary>
-internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore replies, AutoResponder responder)
+internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies, AutoResponder responder)
 {
     /// <summary>A reply must fit into the first 64 KiB of a body, even if encoding triples its size.</summary>
     public const int TextOctetsMax = 16 * 1024;
@@ -17,7 +17,8 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
     public const int SubjectLengthMax = 200;
 
     public Task<Outcome<ReplyView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<ReplyView>(async account =>
+        lookup.User(caller, Permission.ReadMailbox, MemberTask.Reply, address, cancellationToken)
+        .RunAsync<ReplyView>(async account =>
         {
             if (await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is not { } reply)
             {
@@ -32,26 +33,28 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
             };
         });
 
-    public async Task<Refusal?> SetAsync(
+    public Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ChangeMailbox) ?? Check(reply) ?? await ChangeAsync(
-            caller, address,
+        FindForChange(caller, address, isOn: true, cancellationToken).Validate(() => Check(reply))
+        .RunAsync(account => ChangeAsync(
+            caller, account,
             new(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until) { TimeZone = reply.TimeZone },
-            cancellationToken);
+            cancellationToken));
 
     /// <summary>Turns the reply on or off. Its text and its period are kept.</summary>
     public Task<Refusal?> SwitchAsync(Caller caller, string address, bool isOn, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken).RunAsync(async account =>
+        FindForChange(caller, address, isOn, cancellationToken).RunAsync(async account =>
             await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) switch
             {
                 null when isOn => Refusal.Conflict("There is no reply", $"Set a text for {address} first."),
                 { } saved when saved.IsOff == isOn =>
-                    await ChangeAsync(caller, address, saved with { IsOff = !isOn }, cancellationToken),
+                    await ChangeAsync(caller, account, saved with { IsOff = !isOn }, cancellationToken),
                 _ => null,
             });
 
-    public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ChangeMailbox) ?? await ChangeAsync(caller, address, null, cancellationToken);
+    public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
+        FindForChange(caller, address, isOn: false, cancellationToken)
+        .RunAsync(account => ChangeAsync(caller, account, null, cancellationToken));
 
     public static Refusal? Check(ReplyView reply)
     {
@@ -84,14 +87,13 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
             : null;
     }
 
-    private async Task<Refusal?> ChangeAsync(
-        Caller caller, string address, AutoReply? reply, CancellationToken cancellationToken)
-    {
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
-        {
-            return Refusal.NotFound("user", address);
-        }
+    private GuardedLookup<AccountRecord> FindForChange(
+        Caller caller, string address, bool isOn, CancellationToken cancellationToken) => lookup.User(
+        caller, Permission.ChangeMailbox, isOn ? MemberTask.StartReply : MemberTask.Reply, address, cancellationToken);
 
+    private async Task<Refusal?> ChangeAsync(
+        Caller caller, AccountRecord account, AutoReply? reply, CancellationToken cancellationToken)
+    {
         var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
         reply = reply is { IsOff: false } ? reply with { SetBy = caller.In(account).Stored } : reply;
         var action = reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set";
@@ -100,7 +102,7 @@ internal sealed class ReplyOperations(CallerDirectory lookup, IAutoReplyStore re
             .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
         if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))
         {
-            return Refusal.NotFound("user", address);
+            return Refusal.NotFound("user", account.Address);
         }
 
         responder.Changed();

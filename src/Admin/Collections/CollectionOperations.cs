@@ -17,12 +17,12 @@ internal sealed record CollectionTarget(AccountRecord User, CollectionKind Kind,
 
 /// <summary>Lists, adds, removes and publishes a user's calendars and address books.</summary>
 internal sealed class CollectionOperations(
-    CallerDirectory lookup, ICollectionStore store, CollectionChanges changes, PublicationStore publications,
+    MemberDirectory lookup, ICollectionStore store, CollectionChanges changes, PublicationStore publications,
     PublicEndpoints endpoints, AuditLog auditLog)
 {
     public Task<Outcome<Page<CollectionView>>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
+        lookup.User(caller, Permission.ReadMailbox, MemberTask.Collections, address, cancellationToken)
         .RunAsync<Page<CollectionView>>(async user =>
         {
             var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
@@ -120,19 +120,25 @@ internal sealed class CollectionOperations(
             return refusal;
         }
 
+        // A member would keep the secret URL after leaving the team.
+        if (!caller.Manages(found.Value!.User))
+        {
+            return Refusal.Forbidden("Only an administrator can publish the calendar of a shared mailbox.");
+        }
+
         if (endpoints.WebOrigin is null)
         {
             return Refusal.Conflict(
                 "There is no web listener", "Published calendars are served on Web.Bindings. Configure one first.");
         }
 
-        var (calendar, isBusyOnly) = (found.Value!.Named, view == PublicationView.Busy);
+        var (calendar, isBusyOnly) = (found.Value.Named, view == PublicationView.Busy);
         using var audit = caller.Audit("calendar.publish", found.Value.User).Set("name", null, calendar.Name)
             .Set("view", null, view);
         await publications.AddAsync(calendar, isBusyOnly, cancellationToken);
         return (await publications.ListAsync(calendar.Mailbox, cancellationToken))
             .FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly) is { } made
-            ? View(caller, made)
+            ? View(caller, found.Value.User, made)
             : Refusal.Conflict("The calendar was changed by another request", "Try again.");
     }
 
@@ -158,7 +164,8 @@ internal sealed class CollectionOperations(
     public Task<Outcome<CollectionTarget>> FindAsync(
         Caller caller, Permission permission, string address, string kind, string? name,
         CancellationToken cancellationToken) =>
-        lookup.User(caller, permission, address, cancellationToken).RunAsync<CollectionTarget>(async user =>
+        lookup.User(caller, permission, MemberTask.Collections, address, cancellationToken)
+        .RunAsync<CollectionTarget>(async user =>
         {
             if (CollectionKinds.Parse(kind) is not { } type)
             {
@@ -182,11 +189,11 @@ internal sealed class CollectionOperations(
         endpoints.DavUrl is not { } root ? null
             : $"{root}{(each.Kind == CollectionKind.Calendar ? "calendars" : "addressbooks")}/"
                 + $"{PublicEndpoints.Segment(user.Address)}/{PublicEndpoints.Segment(each.Name)}/",
-        [.. all.Where(one => one.Collection == each.Id).Select(one => View(caller, one))]);
+        [.. all.Where(one => one.Collection == each.Id).Select(one => View(caller, user, one))]);
 
-    private PublicationView View(Caller caller, Publication publication) => new(
+    private PublicationView View(Caller caller, AccountRecord user, Publication publication) => new(
         publication.IsBusyOnly ? PublicationView.Busy : PublicationView.Full,
-        caller.May(Permission.ChangeMailbox)
+        caller.May(Permission.ChangeMailbox) && caller.Manages(user)
             ? $"{endpoints.WebOrigin}{CalendarFeeds.Root}/{publication.Secret}.ics"
             : null);
 }

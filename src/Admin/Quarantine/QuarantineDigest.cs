@@ -73,7 +73,7 @@ internal sealed class QuarantineDigest(
             return;
         }
 
-        var (body, text) = (bodies.NextId(), Encoding.UTF8.GetBytes(Describe(entries)));
+        var (body, text) = (bodies.NextId(), Encoding.UTF8.GetBytes(Describe(user, entries)));
         var content = WrittenMessage.Part("text", "plain", text, isClean: false);
         content.ContentType.Charset = "utf-8";
         var message = WrittenMessage.Write(
@@ -87,11 +87,13 @@ internal sealed class QuarantineDigest(
         }
     }
 
-    private string Describe(ImmutableArray<QuarantineEntry> entries) => string.Join("\r\n",
+    private string Describe(AccountRecord user, ImmutableArray<QuarantineEntry> entries) => string.Join("\r\n",
     [
         "These messages were taken for junk and are kept from your mailbox.",
         endpoints.WebOrigin is { } origin
-            ? $"To release one, log in at {origin}/console/user/quarantine" : "Your administrator can release them.",
+            ? $"To release one, log in at {origin}/console/user/quarantine"
+                + (user.IsShared ? $"?address={Uri.EscapeDataString(user.Address)}" : "")
+            : "Your administrator can release them.",
         "",
         .. entries.Take(ListedMax).Select(static entry =>
             $"From:    {Harmless(entry.Author.Length > 0 ? entry.Author : entry.Row.Envelope.Sender)}\r\n"

@@ -13,10 +13,11 @@ namespace MailCluster.Admin.Quarantine;
 
 /// <summary>
 /// Manages the tenants' quarantines. Entries show subjects and headers, so only administrators and each entry's own
-/// user can read them. The help desk cannot.
+/// user or members can read them. The help desk cannot.
 /// </summary>
 internal sealed class QuarantineOperations(
-    CallerDirectory lookup, QuarantineStore store, QuarantineRows rows, IBodyStore bodies, TimeProvider time)
+    CallerDirectory lookup, MemberDirectory members, QuarantineStore store, QuarantineRows rows, IBodyStore bodies,
+    TimeProvider time)
 {
     private const int WordsMax = 10;
     private const int SearchLengthMax = 500;
@@ -80,15 +81,16 @@ internal sealed class QuarantineOperations(
     /// <summary>Lists the entries that the user's own tenant keeps for the user.</summary>
     public Task<Outcome<Page<QuarantinedView>>> SearchOfUserAsync(
         Caller caller, string address, string? query, PageRequest page, CancellationToken cancellationToken) =>
-        lookup.User(caller, caller.Role == Role.User ? Permission.ReadMailbox : Permission.ReadAccess, address,
-            cancellationToken).RunAsync<Page<QuarantinedView>>(async user =>
+        members.User(caller, caller.Role == Role.User ? Permission.ReadMailbox : Permission.ReadAccess,
+            MemberTask.Quarantine, address, cancellationToken).RunAsync<Page<QuarantinedView>>(async user =>
                 await IsHiddenAsync(caller, user, cancellationToken) ? new Page<QuarantinedView>([], null)
                     : await SearchAsync(user.Tenant, user.Id.Mailbox, query, page, cancellationToken));
 
     /// <summary>Like <see cref="ReleaseAsync"/>, for one of the user's entries.</summary>
     public Task<Refusal?> ReleaseOfUserAsync(
         Caller caller, string address, string id, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ChangeMailbox, address, cancellationToken).RunAsync(async user =>
+        members.User(caller, Permission.ChangeMailbox, MemberTask.Quarantine, address, cancellationToken)
+        .RunAsync(async user =>
             !TryNumber(id, out var number) || await IsHiddenAsync(caller, user, cancellationToken)
             || await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken) is not { } entry
             || entry.Row.Mailbox != user.Id.Mailbox || entry.Tenant != user.Tenant ? Refusal.NotFound(Kind, id)

@@ -26,6 +26,10 @@ internal sealed class Visit(HttpContext http, string path)
 
     public LoginStage Stage => Session?.Stage ?? LoginStage.Anonymous;
 
+    /// <summary>True if a mailbox user asks for the page of another mailbox. It only shapes the page.</summary>
+    public bool IsAsMember => Session?.Caller is { Account: not null } caller && Query("address") is { } address
+        && !address.Equals(caller.Name, StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Null until the keys have been read from the store.</summary>
     public IAntiforgery? Antiforgery { get; set; }
 
