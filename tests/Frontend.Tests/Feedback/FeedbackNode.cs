@@ -98,6 +98,7 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
         settings["Smtp:Bindings:0:SenderChecks"] = "Policy";
         settings["Smtp:Bindings:0:TarpitInterval"] = settings["Smtp:Bindings:1:TarpitInterval"] = "00:00:00";
         settings["Smtp:Bindings:1:MessageRateLimit"] = "1000";
+        settings["Web:Bindings:0:ForwardedHeadersFrom:0"] = "127.0.0.1";
         settings["Junk:Classifier:Enabled"] = settings["Junk:KnownCorrespondents"] = "true";
         (settings["Junk:Classifier:MinLessons"], settings["Junk:LessonDelay"]) = ("10", "00:00:00");
         (settings["Outbound:Enabled"], settings["Outbound:AllowedNetworks:0"]) = ("true", "127.0.0.1/32");

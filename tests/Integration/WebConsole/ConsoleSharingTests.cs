@@ -18,6 +18,12 @@ public sealed class ConsoleSharingTests(ConsoleSite site) : IClassFixture<Consol
         ConsoleBrowser user = await ConsoleBrowser.OfAsync(browser, tenant, Who.User);
 
         await user.FollowAsync("Sharing");
+        Assert.DoesNotContain(other.User, await user.TextAsync("select[name=grantee]"), StringComparison.Ordinal);
+        site.Node.Admin("tenant", "address-book", tenant.Fill("{tenant}"), "off");
+        await user.FollowAsync("Sharing");
+        site.Node.Admin("tenant", "address-book", tenant.Fill("{tenant}"), "on");
+
+        // Without the address book, the page has a text field instead of the list.
         await user.SubmitAsync("folder", ("name", "Sent"), ("grantee", other.User));
         await user.ExpectAsync($"The tenant has no user or group {other.User}");
         Assert.Empty(await user.InspectAsync("sharing-refused"));
@@ -33,6 +39,33 @@ public sealed class ConsoleSharingTests(ConsoleSite site) : IClassFixture<Consol
         Assert.Equal($"{tenant.User}\tcalendar\twork\tbusy\t-\n", Received());
 
         string Received() => site.Node.Admin("share", "list", tenant.Colleague, "--received");
+    }
+
+    [Fact]
+    public async Task A_large_tenant_gets_suggestions_and_rights_appear_in_words()
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        for (int number = 100; number <= 300; number++)
+        {
+            await site.ApiAsync(
+                HttpMethod.Post, tenant.Fill("tenants/{tenant}/groups"), new { name = $"Shop{number}" });
+        }
+
+        site.Node.Admin("share", "add", tenant.User, "$Shop100", "--folder", "INBOX", "--rights", "lrs");
+        await using IBrowser browser = await Chromium.StartAsync(site.Workplace);
+        ConsoleBrowser user = await ConsoleBrowser.OfAsync(browser, tenant, Who.User);
+
+        await user.FollowAsync("Sharing");
+        await user.ExpectAsync("Shop100 (group)");
+        await user.ExpectAsync("Read, mark as read");
+        await user.Page.TypeAsync("input[list]", "shop300");
+        await user.Page.WaitForSelectorAsync("datalist option[value='$Shop300']");
+        Assert.Empty(await user.InspectAsync("sharing-in-a-large-tenant"));
+
+        site.Node.Admin("user", "switches", tenant.User, "--sharing", "off");
+        await user.FollowAsync("Sharing");
+        await user.ExpectAsync("has turned sharing off");
+        await user.PhotographAsync("sharing-turned-off");
     }
 
     [Fact]
@@ -85,5 +118,19 @@ public sealed class ConsoleSharingTests(ConsoleSite site) : IClassFixture<Consol
         await user.FollowAsync("Shared with you");
         await user.ExpectAsync($"{tenant.Colleague}*{tenant.User}");
         Assert.Empty(await user.InspectAsync("received-by-a-user"));
+
+        foreach (string page in (string[])["calendars", "quarantine"])
+        {
+            await user.GoAsync($"/user/{page}?address={tenant.Colleague}");
+            await user.ExpectAsync($"Shared mailbox {tenant.Colleague}");
+            await user.PhotographAsync($"{page}-of-a-team");
+        }
+
+        await user.FollowAsync("Shared with you");
+        await user.FollowAsync("Automatic reply");
+        await user.SubmitAsync("save", ("text", "We are closed."));
+        Assert.Empty(await user.InspectAsync("reply-of-a-team"));
+        Assert.Contains("We are closed.", site.Node.Admin("user", "reply", tenant.Colleague), StringComparison.Ordinal);
+        Assert.Equal(404, await user.GoAsync($"/user/forwarding?address={tenant.Colleague}"));
     }
 }
