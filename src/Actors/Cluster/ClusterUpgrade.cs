@@ -3,7 +3,7 @@ using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Cluster;
 
-/// <summary>Tells whether a rolling upgrade from 0.6 is over, so that data may be written in the newer forms.</summary>
+/// <summary>Tells whether a rolling upgrade is over, so that data may be written in the newer forms.</summary>
 /// <param name="nodes">Returns the last known table of nodes. It is empty on a single node.</param>
 internal sealed class ClusterUpgrade(Func<ImmutableArray<NodeRow>> nodes)
 {
@@ -12,4 +12,7 @@ internal sealed class ClusterUpgrade(Func<ImmutableArray<NodeRow>> nodes)
     /// <summary>True if every node that is not down runs 0.7 or newer. It does no I/O and does not allocate.</summary>
     public bool IsComplete =>
         nodes().All(static node => node.WireVersion >= WireVersion || node.State == NodeState.Down);
+
+    /// <summary>True if every node that is not down runs 0.8 or newer.</summary>
+    public bool IsPast07 => nodes().All(static node => node.WireVersion > WireVersion || node.State == NodeState.Down);
 }

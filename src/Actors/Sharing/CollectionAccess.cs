@@ -72,9 +72,9 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
     /// have one of that user's calendars.
     /// </summary>
     public async ValueTask<bool> CanFindAsync(SaslIdentity reader, AccountRecord user) => user.Tenant == reader.Tenant
-        && (user.Id == reader.Account || !user.SwitchedOff.HasFlag(UserSwitches.Visible)
+        && (user.Id == reader.Account || !user.IsHidden
             || (await grants.ListReceivedAsync(reader.Account, user.Id.Mailbox, ShareKind.Mailbox, ShareKind.Calendar))
-                .Any(static share => share.IsAvailable && share.Rights.Has(AccessRights.Lookup)));
+                .Any(static share => share.Allows(UserSwitches.Dav) && share.Rights.Has(AccessRights.Lookup)));
 
     /// <summary>Changes the reader's own properties, at any level. Returns false if they would be too large.</summary>
     public ValueTask<bool> SetPropertiesAsync(

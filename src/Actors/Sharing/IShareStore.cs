@@ -42,6 +42,12 @@ internal enum GrantOutcome
     /// <summary>The grant would give rights to the master user who makes it.</summary>
     IsMaster,
 
+    /// <summary>The owner or the person has the switch for sharing off.</summary>
+    SharingIsOff,
+
+    /// <summary>The tenant's users may not list each other, so they cannot share with all of them either.</summary>
+    NotWithAnyone,
+
     TooMany,
 }
 

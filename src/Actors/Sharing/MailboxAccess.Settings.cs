@@ -46,6 +46,8 @@ internal sealed partial class MailboxAccess
             GrantOutcome.IsOwner => AccessDenial.Cannot("The owner always has all rights"),
             GrantOutcome.IsSharedMailbox => AccessDenial.Cannot("A shared mailbox cannot get rights"),
             GrantOutcome.IsMaster => new AccessDenial("NOPERM", "A master login cannot give rights to its own user"),
+            GrantOutcome.SharingIsOff => new AccessDenial("NOPERM", "Sharing is turned off"),
+            GrantOutcome.NotWithAnyone => new AccessDenial("NOPERM", "Only an administrator can share with all users"),
             GrantOutcome.TooMany => new AccessDenial("LIMIT", "The limit on grants has been reached"),
             _ => AccessDenial.NotFound,
         };

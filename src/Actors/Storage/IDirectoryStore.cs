@@ -80,6 +80,8 @@ public sealed record AccountRecord(
 
     internal bool MayForwardOutside => (SwitchedOff & UserSwitches.OutsideForwarding) == 0;
 
+    internal bool IsHidden => (SwitchedOff & UserSwitches.Visible) != 0;
+
     internal MoveState Move { get; init; }
 
     /// <summary>The user's mail goes to the domain's relay host, if it has one.</summary>

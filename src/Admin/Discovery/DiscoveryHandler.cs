@@ -167,7 +167,7 @@ internal sealed class DiscoveryHandler(
         address = await WithLoginAsync(address, cancellationToken);
         return endpoints.ShowsNames && address.Name is null
             && await accounts.FindLoginAsync(address.Login, cancellationToken) is { Suspended: false } user
-            ? address with { Name = user.DisplayName } : address;
+            && !user.IsHidden ? address with { Name = user.DisplayName } : address;
     }
 
     private async Task<IResult> ProfileAsync(HttpRequest request, CancellationToken cancellationToken)

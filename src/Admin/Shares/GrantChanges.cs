@@ -24,7 +24,7 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store,
         CancellationToken cancellationToken)
     {
         var (who, named) = (identifier.Trim(), parts[0]);
-        if (await store.FindGranteeAsync(owner.Tenant, who, cancellationToken) is not { } grantee)
+        if (await store.FindGranteeAsync(owner, who, caller.In(owner), cancellationToken) is not { } grantee)
         {
             return Unknown(who);
         }
@@ -54,6 +54,9 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store,
             GrantOutcome.IsOwner => Refusal.Conflict("The owner has all rights", $"Name somebody other than {who}."),
             GrantOutcome.IsSharedMailbox => Refusal.Conflict(
                 "A shared mailbox cannot get rights", $"{who} is a shared mailbox. Name its members or a group."),
+            GrantOutcome.SharingIsOff => Refusal.Conflict("Sharing is off", "An administrator has turned sharing off."),
+            GrantOutcome.NotWithAnyone => Refusal.Conflict(
+                "Sharing with all users is off", "Only an administrator can share with all users."),
             GrantOutcome.TooMany => Refusal.Conflict(
                 "There are too many shares",
                 $"A folder or collection can have {ShareStore.GrantsPerPartMax} shares, and a mailbox "

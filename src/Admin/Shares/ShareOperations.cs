@@ -9,6 +9,7 @@ using MailCluster.Admin.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
@@ -80,6 +81,8 @@ internal sealed class ShareOperations(
             }
 
             caller.Warn(AccessRules.LacksLookup(rights) ? AccessRules.NoEffect : null);
+            caller.Warn(user.SwitchedOff.HasFlag(UserSwitches.Sharing)
+                ? $"The share has no effect while the switch sharing is off for {user.Address}." : null);
             var parts = await FindAsync(user, new(kind, wanted.Name), wanted.Subfolders, cancellationToken);
             return parts.Refusal ?? await grants.SetAsync(
                 caller, "share.add", user, parts.Value!, wanted.Grantee, rights, cancellationToken);

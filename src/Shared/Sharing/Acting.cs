@@ -30,6 +30,8 @@ internal readonly record struct Acting(AccountId Person, AccountId Mailbox)
     /// <summary>The person's rights come from a master login.</summary>
     public bool IsMaster { get; init; }
 
+    public bool IsAdministrator => Person == default;
+
     /// <summary>
     /// The value that is stored with what the person sets up. It is 0 for the owner and for an administrator. When a
     /// restricted person is removed, it becomes the negated <see cref="AccountState.Bits"/>.

@@ -43,7 +43,9 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
         Assert.Single(await calendars.SharesAsync());
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"bob@{d}"));
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"nobody@{d}"));
-        await node.RefusedAsync("switch sharing", $"share add ann@{d} bob@{d} --contacts default");
+        Assert.Contains(
+            "has no effect", await node.OkAsync($"share add ann@{d} bob@{d} --contacts default"),
+            StringComparison.Ordinal);
         await node.OkAsync($"share remove ann@{d} anyone --calendar default");
         await node.OkAsync($"shared-mailbox add-member info@{d} ann@{d}");
 

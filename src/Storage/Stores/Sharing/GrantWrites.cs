@@ -3,6 +3,7 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Storage.Stores.Sharing;
@@ -30,8 +31,12 @@ internal static class GrantWrites
         ISqlSession session, AccountRecord owner, IReadOnlyList<SharedPart> parts, string identifier,
         RightsChange change, Acting by)
     {
-        if (await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false)
-            is not { } grantee)
+        if (change.Added != AccessRights.None && !await MayShareAsync(session, owner, by).ConfigureAwait(false))
+        {
+            return GrantOutcome.SharingIsOff;
+        }
+
+        if (await Visibility.FindGranteeAsync(session, owner, identifier, by).ConfigureAwait(false) is not { } grantee)
         {
             return GrantOutcome.UnknownGrantee;
         }
@@ -56,10 +61,10 @@ internal static class GrantWrites
             return GrantOutcome.NotFound;
         }
 
-        if (by.IsMaster && names.Any(name => !old.GetValueOrDefault(name).Has(change.Added))
-            && await IncludesAsync(session, grantee, by.Person).ConfigureAwait(false))
+        if (names.Any(name => !old.GetValueOrDefault(name).Has(change.Added))
+            && await CheckGainAsync(session, owner, grantee, by).ConfigureAwait(false) is { } forbidden)
         {
-            return GrantOutcome.IsMaster;
+            return forbidden;
         }
 
         var kept = Array.FindAll(names, name => change.Of(old.GetValueOrDefault(name)) != AccessRights.None);
@@ -105,6 +110,20 @@ internal static class GrantWrites
         (await FindFoldersAsync(session, owner, names, "").ConfigureAwait(false))
             .Except(await FindFoldersAsync(session, owner, names, WithoutWaiting).ConfigureAwait(false))
             .FirstOrDefault();
+
+    /// <summary>An administrator may store grants while sharing is off, so that an import loses none.</summary>
+    private static async ValueTask<bool> MayShareAsync(ISqlSession session, AccountRecord owner, Acting by) =>
+        by.IsAdministrator
+        || ((by.Person == owner.Id ? owner : await session.FindAccountAsync(by.Person).ConfigureAwait(false))
+            is { } person && !Acting.IsOff(person.State, owner.State, UserSwitches.Sharing));
+
+    /// <summary>Returns null if the person may give further rights to the grantee.</summary>
+    private static async ValueTask<GrantOutcome?> CheckGainAsync(
+        ISqlSession session, AccountRecord owner, Grantee grantee, Acting by) =>
+        by.IsMaster && await IncludesAsync(session, grantee, by.Person).ConfigureAwait(false) ? GrantOutcome.IsMaster
+        : !by.IsAdministrator && grantee == Grantee.Of(owner.Tenant)
+            && !await Visibility.IsOpenAsync(session, owner.Tenant).ConfigureAwait(false) ? GrantOutcome.NotWithAnyone
+        : null;
 
     private static async ValueTask<bool> IncludesAsync(ISqlSession session, Grantee grantee, AccountId user) =>
         await session.NumberAsync($"SELECT 1 WHERE $2 IN {ShareSql.GranteesOfReader}", user.Value, grantee.Value)

@@ -23,7 +23,7 @@ internal static class ShareSql
     /// <summary>Selects the rows of <see cref="GrantsThenOwners"/> that give rights to user $1.</summary>
     public const string CountsForReader =
         $"s.grantee IN {GranteesOfReader} AND s.mailbox <> $1 AND (s.kind <> 1 OR o.is_shared <> 0) "
-        + $"AND o.tenant = {TenantOfReader} AND {IsNotStopped}";
+        + $"AND o.tenant = {TenantOfReader} AND {IsNotStopped} AND (s.kind = 1 OR {OwnerShares})";
 
     /// <summary>False while the person who has set up row "s" in the mailbox "o" is contained.</summary>
     public const string IsNotStopped = "(s.set_by = 0 OR "
@@ -33,7 +33,7 @@ internal static class ShareSql
 
     /// <summary>The bits of the owner's AccountState. The states of a move are those of MoveState.</summary>
     public const string OwnerState =
-        "(o.switches_off | ((SELECT t.switches_off FROM tenant t WHERE t.id = o.tenant) & (~o.switches_on))) "
+        $"{OwnerSwitchesOff} "
         + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "
         + "+ CASE WHEN EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
         + "THEN 262144 ELSE 0 END";
@@ -44,6 +44,12 @@ internal static class ShareSql
         + "JOIN domain e ON e.id = u.domain WHERE u.id = s.grantee AND u.tenant = o.tenant) "
         + "WHEN s.grantee = -2 * o.tenant - 1 THEN 'anyone' WHEN s.grantee % 2 = 0 THEN (SELECT '$' || g.name "
         + "FROM user_group g WHERE g.id = -s.grantee / 2 AND g.tenant = o.tenant) END";
+
+    private const string OwnerSwitchesOff =
+        "(o.switches_off | ((SELECT t.switches_off FROM tenant t WHERE t.id = o.tenant) & (~o.switches_on)))";
+
+    /// <summary>128 is UserSwitches.Sharing.</summary>
+    private const string OwnerShares = $"({OwnerSwitchesOff} & 128) = 0";
 
     private const string TenantOfReader = "(SELECT r.tenant FROM account r WHERE r.id = $1)";
 }

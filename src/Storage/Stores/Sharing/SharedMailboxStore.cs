@@ -1,6 +1,5 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Storage.Stores.Sharing;
@@ -122,8 +121,8 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
         }
     }
 
-    /// <summary>Returns null if the tenant has no such user or group.</summary>
+    /// <inheritdoc cref="Visibility.FindGranteeAsync"/>
     public ValueTask<Grantee?> FindGranteeAsync(
-        TenantId tenant, string identifier, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => ShareStore.FindGranteeAsync(session, tenant, identifier), cancellationToken);
+        AccountRecord owner, string identifier, Acting by, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => Visibility.FindGranteeAsync(session, owner, identifier, by), cancellationToken);
 }

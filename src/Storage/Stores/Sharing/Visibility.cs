@@ -29,12 +29,11 @@ internal static class Visibility
     /// Like <see cref="ShareStore.FindGranteeAsync"/>. For a user, a hidden grantee does not exist, unless the owner
     /// already shares something with that grantee.
     /// </summary>
-    /// <param name="isForUser">False for an administrator.</param>
     public static async ValueTask<Grantee?> FindGranteeAsync(
-        ISqlSession session, AccountRecord owner, string identifier, bool isForUser)
+        ISqlSession session, AccountRecord owner, string identifier, Acting by)
     {
         var found = await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false);
-        if (!isForUser || found is not { } grantee || grantee == Grantee.Of(owner.Id)
+        if (by.IsAdministrator || found is not { } grantee || grantee == Grantee.Of(owner.Id)
             || grantee == Grantee.Of(owner.Tenant))
         {
             return found;
