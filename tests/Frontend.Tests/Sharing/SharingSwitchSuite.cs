@@ -39,7 +39,9 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
 
         await node.OkAsync($"tenant switches {d} --sharing off");
 
-        await Assert.ThrowsAsync<FolderNotFoundException>(() => shared.StatusAsync(StatusItems.Count, Cancelled));
+        var gone = await Assert.ThrowsAsync<ImapCommandException>(
+            () => shared.StatusAsync(StatusItems.Count, Cancelled));
+        Assert.Equal("There is no such mailbox", gone.ResponseText);
         Assert.Single(await calendars.SharesAsync());
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"bob@{d}"));
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"nobody@{d}"));
