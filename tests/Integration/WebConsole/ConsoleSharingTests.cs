@@ -19,9 +19,9 @@ public sealed class ConsoleSharingTests(ConsoleSite site) : IClassFixture<Consol
 
         await user.FollowAsync("Sharing");
         Assert.DoesNotContain(other.User, await user.TextAsync("select[name=grantee]"), StringComparison.Ordinal);
-        site.Node.Admin("tenant", "address-book", tenant.Fill("{tenant}"), "off");
+        site.Node.Admin("tenant", "address-book", tenant.Name, "off");
         await user.FollowAsync("Sharing");
-        site.Node.Admin("tenant", "address-book", tenant.Fill("{tenant}"), "on");
+        site.Node.Admin("tenant", "address-book", tenant.Name, "on");
 
         // Without the address book, the page has a text field instead of the list.
         await user.SubmitAsync("folder", ("name", "Sent"), ("grantee", other.User));
