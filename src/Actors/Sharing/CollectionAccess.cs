@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -44,7 +45,7 @@ internal sealed record SharedCollection(
 /// so a right that is taken away is gone at the next request on every node (invariant I11).
 /// </summary>
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
-internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore grants)
+internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore grants, ClusterUpgrade upgrade)
 {
     /// <summary>The owner's properties that a reader sees at every level, until the reader sets others.</summary>
     private static readonly string[] s_inherited =
@@ -58,7 +59,7 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
     [
         .. (await store.ListAsync(reader, kind, null))
             .GroupBy(static grant => (Owner: grant.Collection.Mailbox.Value, grant.Collection.Id))
-            .OrderBy(static same => same.Key).Select(static same => Decide([.. same]))
+            .OrderBy(static same => same.Key).Select(same => Decide([.. same]))
             .OfType<SharedCollection>().Where(static shared => shared.IsAvailable),
     ];
 
@@ -101,7 +102,7 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
     }
 
     /// <summary>Unites the grants on one collection. A new grant to the reader shows a hidden one again.</summary>
-    private static SharedCollection? Decide(ImmutableArray<CollectionGrant> all)
+    private SharedCollection? Decide(ImmutableArray<CollectionGrant> all)
     {
         var rights = all.Aggregate(AccessRights.None, static (sum, grant) => sum | grant.Share.Rights);
         if (all is not [var first, ..] || (first.IsHidden && !all.Any(static grant => grant.IsDirect))
@@ -111,7 +112,8 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
             return null;
         }
 
-        var manages = first.Collection.Kind == CollectionKind.Calendar && all.Any(
+        // A node of version 0.7 would reject the ETags and sync tokens of this level.
+        var manages = first.Collection.Kind == CollectionKind.Calendar && upgrade.IsPast07 && all.Any(
             static grant => grant.Share.Part == SharedPart.Mailbox && grant.Share.Rights.Has(AccessRights.Member));
         var level = manages ? CollectionLevel.Manage
             : rights.Has(AccessRights.Writer) ? CollectionLevel.Write
