@@ -34,16 +34,12 @@ internal sealed class ExportedSettings
         AdminClient client, Terminal terminal, string tenant, SettingsImport request,
         CancellationToken cancellationToken)
     {
-        for (var part = 1; part <= _parts; part++)
+        // An export without settings sends an empty part, which tells the node that the scripts have been imported.
+        for (var part = 1; part <= Math.Max(_parts, 1); part++)
         {
-            var entries = Read(part);
             var view = await client.PostAsync(
                 $"tenants/{AdminClient.Escape(tenant)}/settings/import",
-                request with
-                {
-                    Entries = entries,
-                    Domains = entries.Exists(static entry => entry.Domain is null) ? request.Domains : [],
-                },
+                request with { Entries = part <= _parts ? Read(part) : [] },
                 ExportJson.Default.SettingsImport, ExportJson.Default.SettingsImportView, cancellationToken);
             foreach (var notes in view.Notes.GroupBy(static note => (note.Setting, note.Problem)))
             {

@@ -22,7 +22,16 @@ public sealed record DirectoryImport(
 
     /// <summary>The tenants of domains by their ASCII names. These take precedence over <see cref="Tenant"/>.</summary>
     internal IReadOnlyDictionary<string, string>? Owners { get; init; }
+
+    /// <summary>Set if the rows come from an export. One tenant then owns all domains.</summary>
+    internal ImportedExport? Export { get; init; }
 }
+
+/// <summary>The export that a request imports a part of.</summary>
+/// <param name="Id">Is the same in all requests and runs for one export.</param>
+/// <param name="WithRights">The operator also wants the rights that may have been withdrawn since the export.</param>
+/// <param name="IsMove">The users still work at the server that has made the export.</param>
+internal sealed record ImportedExport(string Id, bool WithRights, bool IsMove);
 
 /// <param name="Line">The line number in the import file. Several users may share a line.</param>
 /// <param name="Keys">The SCRAM credentials. If both these and the hash are null, the user cannot log in.</param>
@@ -52,4 +61,9 @@ public sealed record ImportResult(
 {
     /// <summary>The users that <see cref="Users"/> counts.</summary>
     internal ImmutableArray<ImportedUser> Added { get; init; } = [];
+
+    /// <summary>True if rights may have been withdrawn here since the export, and the import leaves them out.</summary>
+    internal bool WithholdsRights { get; init; }
+
+    internal ImmutableArray<ImportedAlias> Withheld { get; init; } = [];
 }

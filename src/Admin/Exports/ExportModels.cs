@@ -35,7 +35,10 @@ internal sealed record SettingsImport(
     IReadOnlyList<string> Domains,
     [property: Description("Also imports secrets and whatever grants something. Only for the host")]
     bool Trust = false,
-    bool DryRun = false)
+    bool DryRun = false,
+    [property: Description(ExportFields.Export)] string? Export = null,
+    [property: Description(ExportFields.WithRights)] bool WithRights = false,
+    [property: Description(ExportFields.Moving)] bool Moving = false)
 {
     public const int OctetsMax = 32 * 1024 * 1024;
 }

@@ -28,9 +28,12 @@ internal sealed class SettingsImportOperations(
             return Refusal.NotFound("tenant", name);
         }
 
-        var target = new ImportTarget(tenant?.Id ?? new(SettingsOwner.Absent), tenant?.Name ?? name, import.Domains);
+        var target = new ImportTarget(
+            tenant?.Id ?? new(SettingsOwner.Absent), tenant?.Name ?? name, import.Domains,
+            new(import.Export ?? "", import.WithRights, import.Moving));
         var authority = import.Trust ? Authority.Trusted : caller.IsHost ? Authority.Host : Authority.Tenant;
-        using var audit = caller.Audit("settings.import", target.Id, target.Name).Set("trust", null, import.Trust);
+        using var audit = caller.Audit("settings.import", target.Id, target.Name).Set("trust", null, import.Trust)
+            .Set("withRights", false, import.WithRights);
         var notes = await store.ImportAsync(
             target, import.Entries, new(authority, import.DryRun, secrets, SettingChecks.FindProblem),
             all => audit.Set(
@@ -51,7 +54,9 @@ internal sealed class SettingsImportOperations(
         : import.Entries.Count > SettingsExport.EntriesPerPart || import.Entries.Sum(static each => each.Rows) > RowsMax
             ? Refusal.Invalid(
                 "The request", $"A part may have {SettingsExport.EntriesPerPart} entries with {RowsMax} rows in all.")
-        : null;
+        : import.Domains.Any(static domain => MailAddressText.DomainFault(domain) is not null)
+            ? Refusal.Invalid("The request", "One of its domains is not valid.")
+        : ExportFields.Check(import.Export);
 
     /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
     private static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
@@ -40,7 +41,20 @@ public sealed record NewImport(
     string? Tenant = null,
     [property: Description("Skips users and aliases that already exist, instead of reporting them as faults")]
     bool KeepsExisting = false,
-    bool DryRun = false);
+    bool DryRun = false)
+{
+    [Description(ExportFields.Export)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Export { get; init; }
+
+    [Description(ExportFields.WithRights)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WithRights { get; init; }
+
+    [Description(ExportFields.Moving)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Moving { get; init; }
+}
 
 public sealed record ImportNote(int Line, string Reason);
 
@@ -50,7 +64,7 @@ public sealed record ImportView(
     int Aliases,
     [property: Description("The number of users and aliases that already existed")] int Kept,
     [property: Description("If there is any fault, nothing was written")] IReadOnlyList<ImportNote> Faults,
-    [property: Description("Aliases with a target that cannot receive mail")] IReadOnlyList<ImportNote> Warnings)
+    [property: Description("Problems that did not stop the import")] IReadOnlyList<ImportNote> Warnings)
 {
     [Description("The tenant named in the request, if the import created it or the dry run would create it")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -59,4 +73,8 @@ public sealed record ImportView(
     [Description("The new, active users who have no password, for grantAccess")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? WithoutPassword { get; init; }
+
+    [Description("True if rights may have been withdrawn here since the export, so that they are left out")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WithholdsRights { get; init; }
 }

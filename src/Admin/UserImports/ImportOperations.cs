@@ -3,6 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
 using MailCluster.Admin.Tenants;
@@ -10,6 +11,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Admin.UserImports;
 
@@ -27,7 +29,7 @@ internal sealed class ImportOperations(
     public async Task<Outcome<ImportView>> ImportAsync(
         Caller caller, NewImport import, CancellationToken cancellationToken)
     {
-        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        if ((caller.Require(Permission.ChangeTenant) ?? ExportFields.Check(import.Export)) is { } denied)
         {
             return denied;
         }
@@ -70,6 +72,7 @@ internal sealed class ImportOperations(
             {
                 ConfinedTo = caller.Tenant,
                 Owners = owners,
+                Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
             },
@@ -82,12 +85,24 @@ internal sealed class ImportOperations(
         ];
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
-            [.. warnings, .. await WarningsAsync(caller, users, aliases, cancellationToken)])
+            [.. warnings, .. WarningsOf(result), .. await WarningsAsync(caller, users, aliases, cancellationToken)])
         {
             CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
             WithoutPassword = import.DryRun || faults.Count > 0 || withoutPassword is [] ? null : withoutPassword,
+            WithholdsRights = result.WithholdsRights,
         };
     }
+
+    /// <summary>Names what an export does not bring back, and the logins that it does.</summary>
+    private static IEnumerable<ImportNote> WarningsOf(ImportResult result) => result.Withheld
+        .Select(static alias => new ImportNote(
+            alias.Line,
+            $"not imported: the alias or forwarding {alias.LocalPart}@{alias.Domain} to "
+            + $"{NameList.Write(alias.Targets)}: {ImportGate.Withdrawn}"))
+        .Concat(result.Added.Where(_ => result.WithholdsRights).Select(static user => new ImportNote(
+            user.Line,
+            $"{user.LocalPart}@{user.Domain} may have been removed since the export. The user is added, and can log "
+            + "in if the export has the password")));
 
     /// <summary>Each tenant gets an entry with its own addresses.</summary>
     private static AuditScope? Audit(

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
@@ -19,6 +20,11 @@ internal sealed class ExportImport(
     AdminClient client, Terminal terminal, string root, string? tenant, bool isTrusted, bool isDryRun,
     CancellationToken cancellationToken)
 {
+    /// <summary>The node has reported that rights may have been withdrawn since the export.</summary>
+    private bool _withholdsRights;
+
+    public bool WithRights { get; init; }
+
     /// <summary>Marks the users as moving, and leaves their mail, scripts and items to "move run".</summary>
     public bool StartsMove { get; init; }
 
@@ -27,12 +33,12 @@ internal sealed class ExportImport(
     {
         var summary = ReadSummary(root);
         var settings = new ExportedSettings(root, summary, passphrase);
-        var owner = tenant ?? summary.Tenant;
+        var (owner, id) = (tenant ?? summary.Tenant, Invariant($"{summary.Started:O}"));
         var isNew = owner is not null && await client.FindAsync(
             $"tenants/{AdminClient.Escape(owner)}", TenantJson.Default.TenantView, cancellationToken) is null;
 
         // If the export names its tenant, no row of users.csv can choose another one.
-        var (users, domains) = await ImportUsersAsync(owner, iterations);
+        var (users, domains) = await ImportUsersAsync(owner, id, iterations);
         if (isNew && users.Count == 0 && !isDryRun)
         {
             await client.SendAsync(
@@ -58,8 +64,11 @@ internal sealed class ExportImport(
         }
         else if (isNew || isTrusted || tenant is not null)
         {
+            // Without users, the node cannot know that this run has added the tenant.
+            var withRights = WithRights || (isNew && users.Count == 0);
             await settings.ImportAsync(
-                client, terminal, owner!, new([], domains, isTrusted, isDryRun), cancellationToken);
+                client, terminal, owner!, new([], domains, isTrusted, isDryRun, id, withRights, StartsMove),
+                cancellationToken);
         }
         else
         {
@@ -83,6 +92,22 @@ internal sealed class ExportImport(
         return (address[..at], DomainName.Fold(address[(at + 1)..]));
     }
 
+    /// <summary>The name of a Sieve command cannot be escaped or computed, so the text must contain it.</summary>
+    private static bool MaySendMail(SourceScript script)
+    {
+        try
+        {
+            var text = Encoding.UTF8.GetString(script.Read());
+            return text.Contains("redirect", StringComparison.OrdinalIgnoreCase)
+                || text.Contains("notify", StringComparison.OrdinalIgnoreCase);
+        }
+        catch (CommandException)
+        {
+            // The import of the script reports that it cannot be read.
+            return false;
+        }
+    }
+
     private static ExportSummary ReadSummary(string root)
     {
         try
@@ -101,7 +126,8 @@ internal sealed class ExportImport(
 
     /// <summary>Sends a large list in parts.</summary>
     /// <returns>The addresses of the users, and the domains of the users and aliases.</returns>
-    private async Task<(List<string> Users, string[] Domains)> ImportUsersAsync(string? owner, int iterations)
+    private async Task<(List<string> Users, string[] Domains)> ImportUsersAsync(
+        string? owner, string id, int iterations)
     {
         var files = new SourceFiles(Path.Combine(root, ExportNames.Users), Path.Combine(root, ExportNames.Aliases));
         var list = new UserList(null);
@@ -112,7 +138,10 @@ internal sealed class ExportImport(
         var rows = ImportUsersCommand.WithKeys(list.Users, clear, iterations, cancellationToken).ToArray();
 
         // A dry run knows the targets of the aliases only if they are in the same request.
-        var empty = new NewImport([], [], owner, KeepsExisting: true, isDryRun);
+        var empty = new NewImport([], [], owner, KeepsExisting: true, isDryRun)
+        {
+            Export = id, WithRights = WithRights, Moving = StartsMove,
+        };
         foreach (var part in rows.Length + list.Aliases.Count <= ImportOperations.RowsMax
             ? [empty with { Users = rows, Aliases = list.Aliases }]
             : rows.Chunk(ImportOperations.RowsMax).Select(some => empty with { Users = some }).Concat(
@@ -125,6 +154,7 @@ internal sealed class ExportImport(
                 files, result.Faults, "No mail was imported. Correct this, and repeat the import.");
             (users, aliases, kept) = (users + result.Users, aliases + result.Aliases, kept + result.Kept);
             warnings.AddRange(result.Warnings);
+            _withholdsRights |= result.WithholdsRights;
         }
 
         warnings.ForEach(warning => terminal.Error.WriteLine($"Warning: {files.Describe(warning)}"));
@@ -158,14 +188,25 @@ internal sealed class ExportImport(
 
         async Task SendAsync(SieveScope scope, List<SourceScript> scripts)
         {
+            // The active script may include the one that sends mail.
+            var withheld = _withholdsRights && scripts.Exists(MaySendMail)
+                ? scripts.Find(static one => one.IsActive)?.Name : null;
             if (isDryRun)
             {
-                scripts.ForEach(
-                    one => terminal.Line(SourceFiles.Visible($"Would import: the script {one.Name} of {scope}.")));
+                scripts.ForEach(one => terminal.Line(SourceFiles.Visible(
+                    $"Would import: the script {one.Name} of {scope}{(one.Name == withheld ? ", inactive" : "")}.")));
                 return;
             }
 
-            var results = await ScriptImport.RunAsync(client, scope, scripts, isDryRun: false, cancellationToken);
+            var results = await ScriptImport.RunAsync(
+                client, scope, scripts.ConvertAll(one => one with { IsActive = one.IsActive && withheld is null }),
+                isDryRun: false, cancellationToken);
+            if (results.Exists(one => one is { Result: ImportedScript.Imported } && one.Name == withheld))
+            {
+                Warn($"the script {withheld} of {scope} is stored inactive, because it can redirect mail and may have "
+                    + "been removed since the export. Check it, and use \"sieve activate\".");
+            }
+
             foreach (var line in ScriptImport.Describe(results))
             {
                 terminal.Line(SourceFiles.Visible($"{scope}: {line}"));

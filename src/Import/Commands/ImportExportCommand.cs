@@ -24,11 +24,15 @@ internal static class ImportExportCommand
         {
             Description = "Marks the users as moving, and leaves the content of their mailboxes to 'move run'",
         };
+        var rights = new Option<bool>("--with-rights")
+        {
+            Description = "Also imports rights, aliases and settings that may have been withdrawn since the export",
+        };
         var secrets = new PassphraseOptions();
         var command = new Command(
             "export", "Imports the users, mail and settings that 'mailcluster export' wrote; keeps what exists")
         {
-            path, tenant, trust, dryRun, moving,
+            path, tenant, trust, dryRun, moving, rights,
         };
         secrets.AddTo(command);
         target.AddTo(command);
@@ -46,7 +50,10 @@ internal static class ImportExportCommand
             {
                 var import = new ExportImport(
                     client, terminal, root, arguments.GetValue(tenant), arguments.GetValue(trust),
-                    arguments.GetValue(dryRun), cancellationToken) { StartsMove = arguments.GetValue(moving) };
+                    arguments.GetValue(dryRun), cancellationToken)
+                {
+                    StartsMove = arguments.GetValue(moving), WithRights = arguments.GetValue(rights),
+                };
                 await import.RunAsync(
                     secrets.Read(arguments, terminal, isNew: false), target.ScramIterations(arguments));
             }

@@ -92,7 +92,7 @@ internal sealed class DirectoryRestore(
         SettingsOwner owner, SavedSettings settings, CancellationToken cancellationToken) =>
     [
         .. (await engine.ReadAsync(
-            session => new SettingsWriter(session, owner, options with { IsDryRun = true }).WriteAsync(settings),
+            session => new SettingsWriter(session, owner, options with { IsDryRun = true }, null).WriteAsync(settings),
             cancellationToken).ConfigureAwait(false))
             .Where(static note => note.Problem is null).Select(static note => note.Setting),
     ];
@@ -206,7 +206,8 @@ internal sealed class DirectoryRestore(
     private ValueTask<SettingNote[]> WriteAsync(ISqlSession session, SettingsOwner owner, SavedSettings settings)
     {
         settings.Decrypt(owner.Kind, options.Secrets);
-        return new SettingsWriter(session, owner, options with { IsTenantNew = _isTenantNew }).WriteAsync(settings);
+        return new SettingsWriter(session, owner, options with { IsTenantNew = _isTenantNew }, null)
+            .WriteAsync(settings);
     }
 
     private async ValueTask InsertAsync(ISqlSession session, DomainRecord domain, SavedAlias[] aliases)

@@ -16,7 +16,8 @@ internal static class AccessFeatures
                 OwnerKind.User, Authority.Trusted,
                 [
                     .. ScramKeys().Select(static column => column.OrNull()),
-                    Text("foreign_hash", 4096).Secret().OrNull(), Text("app_passwords", 1 << 20).Secret().OrNull(),
+                    Text("foreign_hash", 4096).Secret().OrNull(),
+                    Text("app_passwords", 1 << 20).Secret().OrNull() with { IsRight = true },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
                 ]) with { IsIndivisible = true }),
         new(

@@ -52,7 +52,7 @@ internal static class ContentFeatures
             OfUser("annotation", "folder").Copied(
                 Authority.Tenant, Text("name", Annotation.NameLengthMax).Key(), Text("folder", 4000).Key(),
                 Bytes("value", 0, Annotation.ValueOctetsMax))
-                with { RowsMax = Annotation.CountMax }),
+                with { RowsMax = Annotation.CountMax, Import = ImportScope.AnyOwner }),
         new(
             "published calendars",
             OfUser("published_calendar", "collection").Copied(
@@ -66,7 +66,11 @@ internal static class ContentFeatures
                     "SELECT id FROM collection WHERE mailbox = $1 AND kind = 1 AND name = $2 "
                     + "UNION SELECT 1 WHERE $2 = 'default'"),
                 Flag("is_busy_only").Key(), Bytes("digest", 32, 32).Secret(), Encrypted(SecretColumns.CalendarUrl),
-                Time("created")) with { NotRestoredBecause = "the URL may have been revoked since the backup" }),
+                Time("created")) with
+            {
+                NotRestoredBecause = "the URL may have been revoked since the backup",
+                Import = ImportScope.Right,
+            }),
         new(
             "calendars and contacts",
             OfUser("collection_item", "collection").InFiles(

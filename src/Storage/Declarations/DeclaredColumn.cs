@@ -46,6 +46,9 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     /// <summary>The text may be an address, which a restore adapts to the renames since the backup.</summary>
     public bool IsAddress { get; init; }
 
+    /// <summary>An import treats it as an <see cref="ImportScope.Right"/>, unlike the rest of its row.</summary>
+    public bool IsRight { get; init; }
+
     /// <summary>The expression that replaces the column in a backup that is older than it.</summary>
     public string? Formerly { get; init; }
 

@@ -41,6 +41,25 @@ internal enum Authority
     Trusted,
 }
 
+/// <summary>Says when an import adds a missing value. <see cref="ImportGate"/> applies it.</summary>
+internal enum ImportScope
+{
+    /// <summary>Only an owner that the import has added gets it. Another one may have had it, and dropped it.</summary>
+    NewOwner,
+
+    /// <summary>The value grants nothing, so every owner gets it.</summary>
+    AnyOwner,
+
+    /// <summary>The value gives access, so not even a new owner gets it if the export's domains were in use.</summary>
+    Right,
+
+    /// <summary>The row is a group. It also comes with new domains into a tenant that has others.</summary>
+    Group,
+
+    /// <summary>Like <see cref="NewOwner"/>, but without an override, because it would convert a mailbox.</summary>
+    MailboxKind,
+}
+
 /// <summary>The part of a table that a feature stores for one kind of owner.</summary>
 /// <param name="OwnerColumn">The column with the owner's id.</param>
 /// <param name="Key">
@@ -93,6 +112,17 @@ internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerC
     /// export, the same name stands for other people.
     /// </summary>
     public Func<SavedRow, bool>? NamesTenant { get; init; }
+
+    public ImportScope Import { get; init; }
+
+    /// <summary>Selects the rows that only restrict, which count as <see cref="ImportScope.AnyOwner"/>.</summary>
+    public Func<SavedRow, bool>? Restricts { get; init; }
+
+    /// <summary>Returns the folded name of the group that a row is or names, or null.</summary>
+    public Func<SavedRow, string?>? GroupOf { get; init; }
+
+    /// <summary>Selects the rows that give a right to all users of the tenant, or in all its mailboxes.</summary>
+    public Func<SavedRow, bool>? CoversTenant { get; init; }
 
     /// <summary>The rows name other users, so a restore writes them after all users.</summary>
     public bool NamesUsers { get; init; }

@@ -45,7 +45,7 @@ internal static class DirectoryFeatures
         new(
             "name",
             OwnRow(OwnerKind.User, Authority.Tenant, Text("display_name").OrNull(), Text("folded_name").OrNull())
-                with { IsIndivisible = true }),
+                with { IsIndivisible = true, Import = ImportScope.AnyOwner }),
         new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User))
         {
             References = [DomainReferences.Limits],
@@ -79,6 +79,7 @@ internal static class DirectoryFeatures
         {
             References = [DomainReferences.Keys],
         },
+        new("import ledger", OfTenant("import_ledger").Transient("it records the imports on this server")),
         new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
             "TLS certificates",

@@ -86,7 +86,7 @@ internal static class PolicyFeatures
             OfUser("send_as", "address", owner: "account").Copied(
                 static row => row["is_external"] == "0" ? Authority.Tenant : Authority.Trusted,
                 Text("address").Key() with { IsAddress = true }, Flag("is_external"))
-                with { RowsMax = SendingStore.GrantsPerUserMax })
+                with { RowsMax = SendingStore.GrantsPerUserMax, Import = ImportScope.Right })
         {
             References = [ListReferences.Grants],
         },
@@ -101,7 +101,7 @@ internal static class PolicyFeatures
             : null;
 
     private static DeclaredTable Senders(DeclaredTable table) =>
-        (table with { RowsMax = SenderListStore.EntriesMax }).Copied(
+        (table with { RowsMax = SenderListStore.EntriesMax, Restricts = static row => row["allows"] == "0" }).Copied(
             Authority.Tenant, Text("pattern").Key() with { IsAddress = true }, Flag("allows"), Time("added"));
 
     /// <summary>A tenant sets the switches, and limits of its own that count only below those of the host.</summary>

@@ -36,8 +36,13 @@ internal static class SharingFeatures
                 static row => row.ContainsKey("directory_key") ? Authority.Trusted : Authority.Tenant,
                 Generated("id", GroupSql.NewId), Text("folded").Key(), Text("name"),
                 Number("writers", 0, (long)GroupWriters.Members).Or(0), Text("directory_key", 4096).OrNull(),
-                Text("external_id").OrNull())
-                with { RowsMax = GroupStore.PerTenantMax }),
+                Text("external_id").OrNull()) with
+            {
+                RowsMax = GroupStore.PerTenantMax,
+                Import = ImportScope.Group,
+                NamesTenant = static _ => true,
+                GroupOf = static row => row["folded"],
+            }),
 
         // The table precedes "alias", which decides whether a restored domain's address is still free.
         new(
@@ -49,6 +54,8 @@ internal static class SharingFeatures
                 IsAddress = true,
                 RowsMax = 10 * GroupStore.PerTenantMax,
                 NamesTenant = static _ => true,
+                Import = ImportScope.Right,
+                GroupOf = static row => row["user_group"],
                 FindConflict = FindTakenAddressAsync,
                 AfterCopy = "INSERT INTO alias (domain, folded, local_part) SELECT domain, folded, local_part "
                     + "FROM group_address WHERE domain = $1 AND has_targets = 0 ON CONFLICT DO NOTHING",
@@ -65,14 +72,19 @@ internal static class SharingFeatures
                     + "WHERE g.id = group_member.user_group AND u.id = $1)",
                 RowsMax = GroupStore.PerTenantMax,
                 NamesTenant = static _ => true,
+                GroupOf = static row => row["user_group"],
             })
         {
             References = [SharingReferences.Memberships],
         },
         new(
             "shared mailbox",
-            OwnRow(OwnerKind.User, Authority.Tenant, Flag("is_shared").Or(0), Flag("copies_sent").Or(0))),
-        new("master login", Right(OwnRow(OwnerKind.User, Authority.Trusted, Flag("is_master").Or(0))))
+            OwnRow(OwnerKind.User, Authority.Tenant, Flag("is_shared").Or(0), Flag("copies_sent").Or(0))
+                with { Import = ImportScope.MailboxKind }),
+        new(
+            "master login",
+            Right(OwnRow(OwnerKind.User, Authority.Trusted, Flag("is_master").Or(0)))
+                with { CoversTenant = static _ => true })
         {
             References = [SharingReferences.Masters],
         },
@@ -86,6 +98,8 @@ internal static class SharingFeatures
                 Where = $"mailbox = $1 AND {GranteeName} IS NOT NULL",
                 RowsMax = ShareStore.GrantsPerOwnerMax,
                 NamesTenant = static row => !row["grantee"].Contains('@'),
+                GroupOf = static row => row["grantee"] is ['$', .. var group] ? group : null,
+                CoversTenant = static row => row["grantee"] == "anyone",
                 NamesUsers = true,
             },
             OfUser("share", "mailbox", owner: "grantee").Transient("the grants are copied with their owners"))
@@ -99,7 +113,7 @@ internal static class SharingFeatures
     ];
 
     private static DeclaredTable Right(DeclaredTable table) =>
-        table with { NotRestoredBecause = Revoked, IsRestoredWithTenant = true };
+        table with { NotRestoredBecause = Revoked, IsRestoredWithTenant = true, Import = ImportScope.Right };
 
     /// <param name="owners">The table of the row's owner, whose tenant must have the group.</param>
     private static DeclaredColumn Group(string table, string owners) => Link(

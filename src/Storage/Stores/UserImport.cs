@@ -1,4 +1,6 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Stores;
 
@@ -58,16 +60,72 @@ internal static class UserImport
                 .ConfigureAwait(false) ?? long.MaxValue;
         }
 
+        if (import.Export is { } export && plan.Domains.Count > 0)
+        {
+            var owner = await session.NumberAsync(
+                "SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(plan.TenantOf(plan.Domains.First())))
+                .ConfigureAwait(false);
+            var gate = new ImportGate(session, new(session, owner ?? SettingsOwner.Absent, now), export);
+            return await RunExportAsync(session, import, plan, gate, now).ConfigureAwait(false);
+        }
+
         var result = plan.Judge();
         if (result.Faults.IsEmpty && !import.IsDryRun)
         {
             foreach (var domain in plan.Domains)
             {
-                await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false);
+                _ = await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false);
             }
         }
 
         return result;
+    }
+
+    /// <summary>An alias is a right, because its targets get its mail and may send as it.</summary>
+    private static async ValueTask<ImportResult> RunExportAsync(
+        ISqlSession session, DirectoryImport import, ImportPlan plan, ImportGate gate, DateTimeOffset now)
+    {
+        await gate.BeginAsync(
+            plan.Domains.Select(static domain => (domain.Name, domain.Record)),
+            import.Users.Any(static user => Folded.LocalPart(user.LocalPart) != ImportPlan.Postmaster))
+            .ConfigureAwait(false);
+        var withholds = await gate.WithholdsRightsAsync().ConfigureAwait(false);
+        foreach (var domain in plan.Domains.Where(one => withholds && one.Users.ContainsKey(ImportPlan.Postmaster)))
+        {
+            domain.Users[ImportPlan.Postmaster] = TakenBy.User;
+        }
+
+        HashSet<ImportedAlias> refused = [];
+        foreach (var alias in import.Aliases)
+        {
+            SettingsOwner domain = new(OwnerKind.Domain, SettingsOwner.Absent, alias.Domain);
+            if (!await gate.TakeRightAsync(domain, $"alias {Folded.LocalPart(alias.LocalPart)}").ConfigureAwait(false))
+            {
+                _ = refused.Add(alias);
+            }
+        }
+
+        var result = plan.Judge() with
+        {
+            WithholdsRights = withholds,
+            Withheld = [.. plan.Domains.SelectMany(static domain => domain.NewAliases).Where(refused.Contains)],
+        };
+        if (result.Faults.IsEmpty && !import.IsDryRun)
+        {
+            foreach (var domain in plan.Domains)
+            {
+                _ = domain.NewAliases.RemoveAll(refused.Contains);
+                string[] added = [.. domain.NewUsers.Select(static user => Folded.LocalPart(user.LocalPart))];
+                await gate.MarkNewAsync(
+                    await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false),
+                    domain.Record is null ? null : [.. added.Except(domain.Users.Keys)]).ConfigureAwait(false);
+            }
+
+            _ = await gate.Ledger.DeleteExpiredAsync().ConfigureAwait(false);
+            await gate.Ledger.SaveAsync().ConfigureAwait(false);
+        }
+
+        return result with { Aliases = result.Aliases - result.Withheld.Length };
     }
 
     private static async ValueTask ReadExistingAsync(ISqlSession session, PlannedDomain domain)
@@ -95,7 +153,7 @@ internal static class UserImport
         }
     }
 
-    private static async ValueTask WriteAsync(
+    private static async ValueTask<DomainRecord> WriteAsync(
         ISqlSession session, PlannedDomain domain, string tenant, DateTimeOffset now)
     {
         var record = domain.Record ?? await session.InsertDomainAsync(tenant, domain.Name, now).ConfigureAwait(false);
@@ -121,5 +179,6 @@ internal static class UserImport
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
             .ConfigureAwait(false);
+        return record;
     }
 }

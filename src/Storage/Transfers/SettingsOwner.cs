@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 
@@ -8,6 +9,8 @@ internal sealed record SettingsOwner(OwnerKind Kind, long Id, string Name)
 {
     /// <summary>In a dry run, the id of an owner that does not exist yet. No row has it.</summary>
     public const long Absent = long.MaxValue;
+
+    public static SettingsOwner Of(DomainRecord domain) => new(OwnerKind.Domain, domain.Id.Value, domain.Name);
 
     /// <summary>Returns the value of the table's owner column.</summary>
     public object ValueIn(DeclaredTable table) => !table.IsByName ? Id : Id == Absent ? "" : DomainName.ToAscii(Name);

@@ -19,10 +19,10 @@ internal sealed record SettingsEntry(SavedSettings Tables, string? Domain = null
 /// <summary>The tenant that receives an import.</summary>
 /// <param name="Id">Is <see cref="SettingsOwner.Absent"/> in a dry run for a new tenant.</param>
 /// <param name="Domains">All domains of the export.</param>
-internal sealed record ImportTarget(TenantId Id, string Name, IReadOnlyList<string> Domains);
+internal sealed record ImportTarget(TenantId Id, string Name, IReadOnlyList<string> Domains, ImportedExport Export);
 
 /// <summary>Reads the settings for an export, and writes those of an import.</summary>
-internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
+internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets, TimeProvider time)
 {
     /// <summary>Returns the settings with their secrets in the clear.</summary>
     public async ValueTask<SavedSettings> ReadAsync(SettingsOwner owner, CancellationToken cancellationToken)
@@ -49,25 +49,38 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
         async ValueTask<List<SettingNote>> RunAsync(ISqlSession session)
         {
             List<SettingNote> notes = [];
-            var present = await session.ListAsync(
-                "SELECT name FROM domain WHERE tenant = $1", static row => DomainName.ToAscii(row.Text(0)),
-                target.Id.Value).ConfigureAwait(false);
-            var terms =
-                options with { HasOtherDomains = present.Except(target.Domains.Select(DomainName.ToAscii)).Any() };
+            var present = (await session.ListAsync(
+                "SELECT id, name FROM domain WHERE tenant = $1",
+                row => new DomainRecord(new(row.Number(0)), target.Id, row.Text(1)), target.Id.Value)
+                .ConfigureAwait(false)).ToLookup(static domain => DomainName.ToAscii(domain.Name));
+            var exported = target.Domains.Select(DomainName.ToAscii).ToHashSet();
+            var terms = options with { HasOtherDomains = present.Any(domain => !exported.Contains(domain.Key)) };
+            var gate = new ImportGate(session, new(session, target.Id.Value, time.GetUtcNow()), target.Export);
+            if (options.IsDryRun && target.Export.Id.Length > 0)
+            {
+                // The dry run of the users has recorded nothing.
+                await gate.BeginAsync(exported.Select(name => (name, present[name].FirstOrDefault())), hasUsers: true)
+                    .ConfigureAwait(false);
+            }
+
             foreach (var entry in entries)
             {
                 var name = entry.Kind == OwnerKind.User ? $"{entry.User}@{entry.Domain}" : entry.Domain ?? target.Name;
                 if (await FindAsync(session, target, entry, terms).ConfigureAwait(false) is { } id)
                 {
-                    notes.AddRange(await new SettingsWriter(session, new(entry.Kind, id, name), terms)
+                    notes.AddRange(await new SettingsWriter(session, new(entry.Kind, id, name), terms, gate)
                         .WriteAsync(entry.Tables).ConfigureAwait(false));
                 }
                 else
                 {
-                    notes.Add(new(name, "all settings", entry.Kind == OwnerKind.Tenant
-                        ? "they would also affect the tenant's other domains"
-                        : $"the tenant {target.Name} has no such user or domain"));
+                    notes.Add(new(name, "all settings", $"the tenant {target.Name} has no such user or domain"));
                 }
+            }
+
+            if (!options.IsDryRun)
+            {
+                await gate.BeginSettingsAsync().ConfigureAwait(false);
+                await gate.Ledger.SaveAsync().ConfigureAwait(false);
             }
 
             committing(notes);
@@ -80,7 +93,7 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets)
     {
         if (entry.Domain is not { } name)
         {
-            return options.HasOtherDomains ? null : target.Id.Value;
+            return target.Id.Value;
         }
 
         var domain = await session.FindDomainAsync(name).ConfigureAwait(false)

@@ -22,7 +22,8 @@ internal sealed record WriteOptions(
 /// Adds the saved settings that one owner lacks, inside a directory transaction, and never replaces a value. The saved
 /// rows are untrusted: all names in the SQL come from the declarations, and the owner's id comes from the caller.
 /// </summary>
-internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, WriteOptions options)
+/// <param name="gate">Null for a restore, which writes only to the owners that it adds.</param>
+internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, WriteOptions options, ImportGate? gate)
 {
     public const string Kept = "the present value differs, and is kept";
 
@@ -39,6 +40,12 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
         {
             if (!settings.TryGetValue(copied.Table.Name, out var rows))
             {
+                continue;
+            }
+
+            if (owner.Kind == OwnerKind.Tenant && options.HasOtherDomains && copied.Table.Import != ImportScope.Group)
+            {
+                Note("all settings except groups", "they would also affect the tenant's other domains");
                 continue;
             }
 
@@ -106,9 +113,10 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
         {
             if (present.TryGetValue(copied.KeyOf(row), out var there))
             {
-                if (Array.Exists(copied.Columns, column => Differs(column, row, there)))
+                var clash = await RecordPresentAsync(copied, row).ConfigureAwait(false);
+                if (clash is not null || Array.Exists(copied.Columns, column => Differs(column, row, there)))
                 {
-                    Note(copied.Describe(row), Kept);
+                    Note(copied.Describe(row), clash ?? Kept);
                 }
 
                 foreach (var column in copied.Columns.Where(column =>
@@ -126,6 +134,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             else
             {
                 present[copied.KeyOf(row)] = row;
+                await RecordAddedAsync(copied, row).ConfigureAwait(false);
                 Note(table.AuthorityOf(row) == Authority.Trusted ? copied.Describe(row) : copied.Feature, null);
                 Array.ForEach(copied.WithheldIn(row), column => Note($"{copied.Feature} ({column.Name})", NoSecrets));
             }
@@ -143,6 +152,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
         var table = copied.Table;
         var obstacle = table.FindObstacle is { } find ? await find(session, row).ConfigureAwait(false) : null;
         obstacle ??= table.FindConflict is { } check ? await check(session, owner, row).ConfigureAwait(false) : null;
+        obstacle ??= await FindObstacleAsync(copied, row).ConfigureAwait(false);
         if (obstacle is not null || options.IsDryRun)
         {
             return obstacle;
@@ -208,23 +218,62 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             }
         }
 
-        var missing = Array.FindAll(saved, column => column.IsCounter || !present.ContainsKey(column.Name));
-        if (Array.Exists(missing, static column => !column.IsCounter))
+        var missing = await AdmitAsync(
+            copied, row, Array.FindAll(saved, column => column.IsCounter || !present.ContainsKey(column.Name)))
+            .ConfigureAwait(false);
+        if (missing.Count > 0 && !options.IsDryRun)
         {
-            var problem = FindProblem(copied, row);
-            Note(copied.Feature, problem);
-            if (problem is null && !options.IsDryRun)
-            {
-                var sets = missing.Select((column, index) => $"{column.Name} = "
-                    + (column.IsCounter ? $"{column.Name} + " : "") + Invariant($"${keys.Length + index + 1}"));
-                _ = await session.RunAsync(
-                    $"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}",
-                    [.. keys, .. missing.Select(column => ValueOf(column, row[column.Name]))]).ConfigureAwait(false);
-            }
+            var sets = missing.Select((column, index) => $"{column.Name} = "
+                + (column.IsCounter ? $"{column.Name} + " : "") + Invariant($"${keys.Length + index + 1}"));
+            _ = await session.RunAsync(
+                $"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}",
+                [.. keys, .. missing.Select(column => ValueOf(column, row[column.Name]))]).ConfigureAwait(false);
         }
 
         bool HasOtherValues() => Array.Exists(copied.Columns, column => Differs(column, present, row));
     }
+
+    /// <summary>Returns those of a row's missing columns that may be set, and writes the notes.</summary>
+    private async ValueTask<List<DeclaredColumn>> AdmitAsync(CopiedTable copied, SavedRow row, DeclaredColumn[] missing)
+    {
+        if (Array.Exists(missing, static column => !column.IsCounter)
+            && (FindProblem(copied, row) ?? await FindObstacleAsync(copied, row).ConfigureAwait(false)) is { } problem)
+        {
+            Note(copied.Feature, problem);
+            return [];
+        }
+
+        await RecordAddedAsync(copied, row).ConfigureAwait(false);
+        List<DeclaredColumn> admitted = [];
+        foreach (var column in missing)
+        {
+            if (gate is null || !column.IsRight || await gate.TakeRightAsync(owner, column.Name).ConfigureAwait(false))
+            {
+                admitted.Add(column);
+            }
+            else
+            {
+                Note($"{copied.Feature} ({column.Name})", ImportGate.Withdrawn);
+            }
+        }
+
+        if (admitted.TrueForAll(static column => column.IsCounter))
+        {
+            return [];
+        }
+
+        Note(copied.Feature, null);
+        return admitted;
+    }
+
+    private async ValueTask<string?> FindObstacleAsync(CopiedTable copied, SavedRow row) => gate is null ? null
+        : await gate.FindObstacleAsync(owner, copied, row, options.HasOtherDomains).ConfigureAwait(false);
+
+    private async ValueTask<string?> RecordPresentAsync(CopiedTable copied, SavedRow row) => gate is null ? null
+        : await gate.RecordPresentAsync(owner, copied, row, options.HasOtherDomains).ConfigureAwait(false);
+
+    private Task RecordAddedAsync(CopiedTable copied, SavedRow row) =>
+        gate is null ? Task.CompletedTask : gate.RecordAddedAsync(owner, copied, row).AsTask();
 
     private object ValueOf(DeclaredColumn column, string text) => column switch
     {

@@ -114,7 +114,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "mailboxes/none@json.test/export", """{"passphrase":"a long passphrase"}"""),
         ("POST", "tenants/json.test/settings/import", """
             {"entries":[{"domain":"json.test","user":"ann","tables":{"account":[{"display_name":"A"}]}}],
-             "domains":["json.test"],"trust":true,"dryRun":true}
+             "domains":["json.test"],"trust":true,"dryRun":true,"export":"e"}
             """),
         ("POST", "restores", """{"backup":"b","tenant":"put","mailbox":null}"""),
         ("POST", "tenants/t/directory/test", """{"user":"ann@json.test","password":"x"}"""),
