@@ -46,7 +46,9 @@ internal sealed class ExportedSettings
                 var what = $"{notes.Key.Setting} of {string.Join(", ", notes.Select(static n => n.Owner).Distinct())}";
                 if (notes.Key.Problem is { } problem)
                 {
-                    terminal.Error.WriteLine(SourceFiles.Visible($"Warning: not imported: {what}: {problem}."));
+                    // A long list of owners is cut off, which must not hide the reason.
+                    terminal.Error.WriteLine(
+                        $"Warning: not imported: {SourceFiles.Visible(what)}: {SourceFiles.Visible(problem)}.");
                 }
                 else
                 {

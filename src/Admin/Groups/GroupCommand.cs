@@ -1,6 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Serialization.Metadata;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.References;
+using MailCluster.Admin.Renames;
 using MailCluster.Admin.Tenants;
 
 namespace MailCluster.Admin.Groups;
@@ -82,9 +85,10 @@ internal static class GroupCommand
     private static Command Set(Terminal terminal, AdminTarget target)
     {
         var (name, tenant, address, writers) = (Name(), Tenant(), Address(), Writers());
+        var dryRun = new DryRunOption();
         var command = new Command("set", "Changes the address of a group, or who may write to it")
         {
-            name, tenant, address, writers,
+            name, tenant, address, writers, dryRun,
         };
         command.SetExamples(
             "group set Sales --address sales@example.test --writers members", "group set Sales --address none");
@@ -97,6 +101,12 @@ internal static class GroupCommand
             }
 
             var path = await PathAsync(client, arguments.GetValue(tenant), arguments.GetRequiredValue(name), cancel);
+            if (arguments.GetValue(dryRun))
+            {
+                await PreviewAsync(client, terminal, path, change, GroupJson.Default.GroupChange, cancel);
+                return;
+            }
+
             await client.SendAsync(HttpMethod.Patch, path, change, GroupJson.Default.GroupChange, cancel);
             var group = await client.GetAsync(path, GroupJson.Default.GroupView, cancel);
             terminal.Line(group.Addresses.Count == 0 ? $"Group {group.Name} has no address."
@@ -109,17 +119,23 @@ internal static class GroupCommand
     {
         var (name, tenant) = (Name(), Tenant());
         var next = new Argument<string>("new-name") { Description = "The group's new name" };
+        var dryRun = new DryRunOption();
         var command = new Command("rename", "Renames a group, which keeps its rights and its address")
         {
-            name, next, tenant,
+            name, next, tenant, dryRun,
         };
         command.SetExamples("group rename Sales Retail --tenant acme");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
             var (before, after) = (arguments.GetRequiredValue(name), arguments.GetRequiredValue(next));
-            await client.SendAsync(
-                HttpMethod.Patch, await PathAsync(client, arguments.GetValue(tenant), before, cancel), new(after),
-                GroupJson.Default.GroupChange, cancel);
+            var path = await PathAsync(client, arguments.GetValue(tenant), before, cancel);
+            if (arguments.GetValue(dryRun))
+            {
+                await PreviewAsync(client, terminal, path, new(after), GroupJson.Default.GroupChange, cancel);
+                return;
+            }
+
+            await client.SendAsync(HttpMethod.Patch, path, new(after), GroupJson.Default.GroupChange, cancel);
             terminal.Line($"Group {before} was renamed to {after}.");
         });
     }
@@ -138,17 +154,24 @@ internal static class GroupCommand
             Description = "The addresses of the users",
             Arity = ArgumentArity.OneOrMore,
         };
+        var dryRun = new DryRunOption();
         command.Add(name);
         command.Add(members);
         command.Add(tenant);
+        command.Add(dryRun);
         command.SetExamples($"group {command.Name} Sales carol@example.test --tenant acme");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
             var (group, users) = (arguments.GetRequiredValue(name), arguments.GetRequiredValue(members));
-            await client.SendAsync(
-                HttpMethod.Patch, await PathAsync(client, arguments.GetValue(tenant), group, cancel) + "/members",
-                adds ? new(Add: users) : new GroupMembersChange(Remove: users), GroupJson.Default.GroupMembersChange,
-                cancel);
+            var path = await PathAsync(client, arguments.GetValue(tenant), group, cancel) + "/members";
+            var change = adds ? new(Add: users) : new GroupMembersChange(Remove: users);
+            if (arguments.GetValue(dryRun))
+            {
+                await PreviewAsync(client, terminal, path, change, GroupJson.Default.GroupMembersChange, cancel);
+                return;
+            }
+
+            await client.SendAsync(HttpMethod.Patch, path, change, GroupJson.Default.GroupMembersChange, cancel);
             terminal.Line($"{(adds ? "Added to" : "Removed from")} group {group}: {string.Join(", ", users)}.");
         });
     }
@@ -156,17 +179,37 @@ internal static class GroupCommand
     private static Command Remove(Terminal terminal, AdminTarget target)
     {
         var (name, tenant, confirmation) = (Name(), Tenant(), new Confirmation());
-        var command = new Command("remove", "Removes a group with its address and its rights") { name, tenant };
+        var dryRun = new DryRunOption();
+        var command = new Command("remove", "Removes a group with its address and its rights") { name, tenant, dryRun };
         confirmation.AddTo(command);
         command.SetExamples("group remove Sales --tenant acme");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
             var group = arguments.GetRequiredValue(name);
             var path = await PathAsync(client, arguments.GetValue(tenant), group, cancel);
+            if (arguments.GetValue(dryRun))
+            {
+                await DryRunOption.PreviewRemovalAsync(client, path, terminal, cancel);
+                return;
+            }
+
+            if (confirmation.IsAsked(arguments, terminal))
+            {
+                await DryRunOption.PrintReferencesAsync(client, path, terminal.Output, cancel);
+            }
+
             confirmation.Require(arguments, terminal, $"Remove the group {group} and all its rights?");
             await client.DeleteAsync(path, cancel);
             terminal.Line($"Group {group} was removed.");
         });
+    }
+
+    private static async Task PreviewAsync<T>(
+        AdminClient client, Terminal terminal, string path, T change, JsonTypeInfo<T> type, CancellationToken cancel)
+    {
+        var preview = await client.PostAsync($"{path}/preview", change, type, RenameJson.Default.RenameView, cancel);
+        terminal.Line("The group can be changed in this way; nothing was changed.");
+        DryRunOption.Print(terminal.Output, preview.References);
     }
 
     private static string SourceOf(GroupView group) => group.FromDirectory ? "directory" : "local";

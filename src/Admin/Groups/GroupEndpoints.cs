@@ -33,6 +33,19 @@ internal static class GroupEndpoints
                     CancellationToken cancel) =>
                     groups.ChangeMembersAsync(caller, name, group, change, cancel).NoContentAsync())
             .Describe("changeGroupMembers", "Adds and removes members of a group", 404, 409);
+        api.MapPost("/tenants/{name}/groups/{group}/preview",
+                (string name, string group, GroupChange change, Caller caller, GroupOperations groups,
+                    CancellationToken cancel) => groups.PreviewAsync(caller, name, group, change, cancel).OkAsync())
+            .Describe("previewGroupChange", "Lists what the change of a group would affect", 404, 409);
+        api.MapPost("/tenants/{name}/groups/{group}/members/preview",
+                (string name, string group, GroupMembersChange change, Caller caller, GroupOperations groups,
+                    CancellationToken cancel) =>
+                    groups.PreviewMembersAsync(caller, name, group, change, cancel).OkAsync())
+            .Describe("previewGroupMembers", "Lists what a change of a group's members would affect", 404, 409);
+        api.MapGet("/tenants/{name}/groups/{group}/removal",
+                (string name, string group, Caller caller, GroupOperations groups, CancellationToken cancel) =>
+                    groups.PreviewRemovalAsync(caller, name, group, skipsQueue: false, cancel).OkAsync())
+            .Describe("previewGroupRemoval", "Lists what the removal of a group would affect", 404, 409);
         api.MapDelete("/tenants/{name}/groups/{group}",
                 (string name, string group, Caller caller, GroupOperations groups, CancellationToken cancel) =>
                     groups.RemoveAsync(caller, name, group, cancel).NoContentAsync())

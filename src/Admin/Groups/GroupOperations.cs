@@ -2,8 +2,11 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
+using MailCluster.Admin.Renames;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.References;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Sharing;
 
@@ -11,7 +14,7 @@ namespace MailCluster.Admin.Groups;
 
 /// <summary>Manages the groups of a tenant. A group is a flat list of the tenant's users.</summary>
 internal sealed class GroupOperations(
-    CallerDirectory lookup, IDirectoryStore directory, GroupStore store, SetUpStore setUp)
+    CallerDirectory lookup, IDirectoryStore directory, GroupStore store, ReferenceStore references, SetUpStore setUp)
 {
     /// <summary>The most addresses in one request, because each is looked up.</summary>
     public const int MembersPerRequestMax = 1000;
@@ -58,13 +61,12 @@ internal sealed class GroupOperations(
                 ?? await ShowAsync(found, group.Name, cancellationToken);
         });
 
-    /// <summary>Changes the name, the address or the writers. The group keeps its rights.</summary>
+    /// <summary>Changes the name, the address or the writers. Rights and references to the address follow.</summary>
     public Task<Refusal?> ChangeAsync(
         Caller caller, string tenant, string name, GroupChange change, CancellationToken cancellationToken) =>
         ChangeAsync(caller, tenant, name, async (found, group) =>
         {
-            var edit = group.IsFromDirectory && (change.Name ?? change.Address) is not null
-                ? s_fromDirectory : await EditOfAsync(found, change, cancellationToken);
+            var edit = await EditOfAsync(found, group, change, cancellationToken);
             if (edit.IsRefused)
             {
                 return edit.Refusal;
@@ -75,7 +77,7 @@ internal sealed class GroupOperations(
                 .Set("name", group.Name, wanted.Name ?? group.Name)
                 .Set("address", before, wanted.Address?.ToString() ?? (wanted.RemovesAddresses ? "" : before))
                 .Set("writers", group.Writers.Name(), (wanted.Writers ?? group.Writers).Name());
-            return RefusalOf(await store.ChangeAsync(group, wanted, cancellationToken), name, wanted);
+            return await ApplyAsync(caller, group, wanted, audit, cancellationToken);
         }, cancellationToken);
 
     /// <summary>Adds and removes members in one commit. Adding a member again changes nothing.</summary>
@@ -83,32 +85,16 @@ internal sealed class GroupOperations(
         Caller caller, string tenant, string name, GroupMembersChange change, CancellationToken cancellationToken) =>
         ChangeAsync(caller, tenant, name, async (found, group) =>
         {
-            var added = group.IsFromDirectory
-                ? s_fromDirectory : await FindUsersAsync(found, change.Add, cancellationToken);
-            var removed = added.Refusal ?? await FindUsersAsync(found, change.Remove, cancellationToken);
-            if (removed.IsRefused)
+            var wanted = await EditOfAsync(found, group, change, cancellationToken);
+            if (wanted.IsRefused)
             {
-                return removed.Refusal;
+                return wanted.Refusal;
             }
 
-            var members = (await store.ListMembersAsync(group.Id, cancellationToken))
-                .Select(static member => member.Id).ToHashSet();
-            if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } stranger)
-            {
-                return new(
-                    RefusalKind.NotFound, "No such member", $"{stranger.Address} is not a member of {group.Name}.");
-            }
-
-            var edit = new GroupEdit
-            {
-                Added = Array.FindAll(added.Value!, user => !members.Contains(user.Id)), Removed = removed.Value,
-            };
-            var filters = edit.Removed.Count == 0
-                ? [] : await setUp.ListOutboundAsync(found.Id, Grantee.OfGroup(group.Id), cancellationToken);
+            var edit = wanted.Value;
             using var audit = caller.Audit("group.members", found.Id, group.Name)
                 .Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
-            var refusal = RefusalOf(await store.ChangeAsync(group, edit, cancellationToken), name, edit);
-            return caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters);
+            return await ApplyAsync(caller, group, edit, audit, cancellationToken);
         }, cancellationToken);
 
     /// <summary>Removes the group with its address and all rights that it has received.</summary>
@@ -120,12 +106,31 @@ internal sealed class GroupOperations(
                 return s_fromDirectory;
             }
 
-            var filters = await setUp.ListOutboundAsync(found.Id, Grantee.OfGroup(group.Id), cancellationToken);
             using var audit = caller.Audit("group.remove", found.Id, group.Name)
                 .Set("address", string.Join(", ", group.Addresses), "").Set("members", group.Members, null);
-            var refusal = RefusalOf(await store.RemoveAsync(group, cancellationToken), name, new());
-            return caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters);
+            return await ApplyAsync(caller, group, null, audit, cancellationToken);
         }, cancellationToken);
+
+    public Task<Outcome<RenameView>> PreviewAsync(
+        Caller caller, string tenant, string name, GroupChange change, CancellationToken cancellationToken) =>
+        PreviewAsync(
+            caller, tenant, name, (found, group) => EditOfAsync(found, group, change, cancellationToken),
+            cancellationToken);
+
+    public Task<Outcome<RenameView>> PreviewMembersAsync(
+        Caller caller, string tenant, string name, GroupMembersChange change, CancellationToken cancellationToken) =>
+        PreviewAsync(
+            caller, tenant, name, (found, group) => EditOfAsync(found, group, change, cancellationToken),
+            cancellationToken);
+
+    public Task<Outcome<RemovalView>> PreviewRemovalAsync(
+        Caller caller, string tenant, string name, bool skipsQueue, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadAccess, tenant, cancellationToken).RunAsync<RemovalView>(async found =>
+            await FindAsync(found, name, cancellationToken) is not { } group ? Refusal.NotFound("group", name)
+            : group.IsFromDirectory ? s_fromDirectory
+            : new RemovalView(
+                group.Name,
+                (await DescribeAsync(caller, group, null, skipsQueue, cancellationToken)).References!));
 
     private static string[]? AddressesOf(IReadOnlyList<AccountRecord> users) =>
         users.Count == 0 ? null : [.. users.Select(static user => user.Address)];
@@ -155,6 +160,60 @@ internal sealed class GroupOperations(
             await FindAsync(found, name, cancellationToken) is { } group
                 ? await change(found, group) : Refusal.NotFound("group", name));
 
+    private Task<Outcome<RenameView>> PreviewAsync(
+        Caller caller, string tenant, string name, Func<TenantState, GroupRecord, Task<Outcome<GroupEdit>>> editOf,
+        CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<RenameView>(async found =>
+        {
+            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            {
+                return Refusal.NotFound("group", name);
+            }
+
+            var edit = await editOf(found, group);
+            var refusal = edit.IsRefused ? edit.Refusal
+                : RefusalOf(await store.CheckAsync(group, edit.Value, cancellationToken), name, edit.Value);
+            return refusal is not null ? refusal
+                : await DescribeAsync(caller, group, edit.Value, skipsQueue: false, cancellationToken);
+        });
+
+    /// <summary>Makes a change, and names the references that do not follow it.</summary>
+    /// <param name="edit">Null removes the group.</param>
+    private async Task<Refusal?> ApplyAsync(
+        Caller caller, GroupRecord group, GroupEdit? edit, AuditScope audit, CancellationToken cancellationToken)
+    {
+        var preview = caller.OnWarning is null ? null
+            : await SearchAsync(group, edit, new(caller.IsHost), cancellationToken);
+        var filters = await ListTeamFiltersAsync(group, edit, cancellationToken);
+        audit.SetAffected(caller, preview?.References);
+        var outcome = await (edit is null
+            ? store.RemoveAsync(group, cancellationToken) : store.ChangeAsync(group, edit, cancellationToken));
+        var refusal = RefusalOf(outcome, group.Name, edit ?? new());
+        return preview.WarnUnless(caller, caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters));
+    }
+
+    /// <summary>Lists what <see cref="ApplyAsync"/> would warn of, and what would follow the change.</summary>
+    private async Task<RenameView> DescribeAsync(
+        Caller caller, GroupRecord group, GroupEdit? edit, bool skipsQueue, CancellationToken cancellationToken)
+    {
+        var report = new ReferenceReport(caller.IsHost) { SkipsQueue = skipsQueue };
+        report.Add(
+            ScriptReferences.LeftBehind with { Title = "Filters of the group's mailboxes" },
+            (await ListTeamFiltersAsync(group, edit, cancellationToken)).Select(static one => $"{SetUpView.Of(one)}"));
+        return await SearchAsync(group, edit, report, cancellationToken);
+    }
+
+    private async Task<RenameView> SearchAsync(
+        GroupRecord group, GroupEdit? edit, ReferenceReport report, CancellationToken cancellationToken)
+    {
+        await references.FindAsync(group, edit, report, cancellationToken);
+        return RenameView.Of(edit?.Name ?? group.Name, report, []);
+    }
+
+    private async Task<SetUpItem[]> ListTeamFiltersAsync(
+        GroupRecord group, GroupEdit? edit, CancellationToken cancellationToken) => edit is { Removed.Count: 0 }
+        ? [] : await setUp.ListOutboundAsync(group.Tenant, Grantee.OfGroup(group.Id), cancellationToken);
+
     /// <summary>Also accepts the identifier "$name".</summary>
     private async Task<GroupRecord?> FindAsync(TenantState tenant, string name, CancellationToken cancellationToken) =>
         name.TrimStart(Grantee.GroupMark) is var plain && GroupText.IsName(plain)
@@ -171,6 +230,36 @@ internal sealed class GroupOperations(
                 .Select(static one => one.Address),
             ],
         };
+
+    private async Task<Outcome<GroupEdit>> EditOfAsync(
+        TenantState tenant, GroupRecord group, GroupMembersChange change, CancellationToken cancellationToken)
+    {
+        var added = group.IsFromDirectory
+            ? s_fromDirectory : await FindUsersAsync(tenant, change.Add, cancellationToken);
+        var removed = added.Refusal ?? await FindUsersAsync(tenant, change.Remove, cancellationToken);
+        if (removed.IsRefused)
+        {
+            return removed.Refusal;
+        }
+
+        var members = (await store.ListMembersAsync(group.Id, cancellationToken))
+            .Select(static member => member.Id).ToHashSet();
+        if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } stranger)
+        {
+            return new Refusal(
+                RefusalKind.NotFound, "No such member", $"{stranger.Address} is not a member of {group.Name}.");
+        }
+
+        return new GroupEdit
+        {
+            Added = Array.FindAll(added.Value!, user => !members.Contains(user.Id)), Removed = removed.Value,
+        };
+    }
+
+    private async Task<Outcome<GroupEdit>> EditOfAsync(
+        TenantState tenant, GroupRecord group, GroupChange change, CancellationToken cancellationToken) =>
+        group.IsFromDirectory && (change.Name ?? change.Address) is not null
+            ? s_fromDirectory : await EditOfAsync(tenant, change, cancellationToken);
 
     private async Task<Outcome<GroupEdit>> EditOfAsync(
         TenantState tenant, GroupChange change, CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ using MailCluster.Admin.Commands;
 
 namespace MailCluster.Admin.References;
 
-/// <summary>The option --dry-run of the commands that rename, move or remove.</summary>
+/// <summary>The option --dry-run of the commands that rename, move, convert or remove.</summary>
 internal sealed class DryRunOption : Option<bool>
 {
     public DryRunOption()

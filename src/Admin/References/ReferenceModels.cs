@@ -6,7 +6,7 @@ using MailCluster.Storage.References;
 
 namespace MailCluster.Admin.References;
 
-/// <summary>The references of one kind that a rename, a move or a removal concerns.</summary>
+/// <summary>The references of one kind that a change concerns.</summary>
 internal sealed record ReferenceView(
     [property: Description("Such as alias, forwarding, rule, script, grant, sender or administrator")] string Kind,
     string Title,
@@ -38,7 +38,7 @@ internal sealed record ReferenceView(
 internal sealed record RemovalView(string Name, IReadOnlyList<ReferenceView> References);
 
 internal sealed record UserReferencesView(
-    [property: Description("The first 500 aliases of the tenant that lead to the user, also through other aliases")]
+    [property: Description("The first 500 aliases and group addresses that lead to the user, also indirectly")]
     IReadOnlyList<string> Aliases,
     [property: Description("What names the user's address, with the effect of a removal. Empty for a mailbox user")]
     IReadOnlyList<ReferenceView> References)

@@ -102,6 +102,19 @@ internal sealed class ReferenceOperations(
                         .. ReferenceView.Of(await store.FindOwnedAsync(tenant.Id, cancellationToken)),
                     ]));
 
+    /// <summary>Lists what a conversion ends and hands over. The caller has been checked.</summary>
+    public async Task<RenameView> PreviewAsync(
+        Caller caller, AccountRecord account, bool toShared, CancellationToken cancellationToken)
+    {
+        var report = new ReferenceReport(caller.IsHost);
+        if (account.IsShared != toShared)
+        {
+            await store.FindAsync(KindChange.Of(account, toShared), report, cancellationToken);
+        }
+
+        return RenameView.Of(account.Address, report, []);
+    }
+
     /// <summary>Warns that aliases lead to a new user, because they may have been meant for an earlier one.</summary>
     public async Task WarnOfInheritedAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
@@ -119,8 +132,27 @@ internal sealed class ReferenceOperations(
         .FindAll(one => one.Kind != UserReferences.AdministratorKind || caller.May(Permission.ReadAccess));
 }
 
-internal static class RemovalWarnings
+internal static class ReferenceWarnings
 {
+    /// <summary>
+    /// Records the references that stay, because nobody reads the warnings of a SCIM client. The tenant's help desk can
+    /// read the entry, so it has neither administrators nor what the host has found (invariant I9).
+    /// </summary>
+    public static void SetAffected(this AuditEntry entry, Caller caller, IEnumerable<ReferenceView>? found) =>
+        entry.Set("affects", "", string.Join(' ', ReferenceView.NotesOf(
+            (found ?? []).Where(one => !caller.IsHost && one.Kind != UserReferences.AdministratorKind))));
+
+    /// <summary>Warns of the references that the preview has found, unless the change was refused.</summary>
+    public static Refusal? WarnUnless(this RenameView? preview, Caller caller, Refusal? refusal)
+    {
+        foreach (var note in refusal is null ? preview?.Notes ?? [] : [])
+        {
+            caller.Warn(note);
+        }
+
+        return refusal;
+    }
+
     /// <summary>If a removal was done, warns of the references that its preview has found.</summary>
     public static void WarnIfDone(this Outcome<RemovalView> preview, Caller caller, DirectoryChange change)
     {

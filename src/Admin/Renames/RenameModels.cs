@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Admin.References;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Admin.Renames;
 
@@ -31,6 +32,12 @@ internal sealed record RenameView(
 {
     /// <summary>A node of an earlier version refuses the unknown field, so it is sent only if it is true.</summary>
     public const string DryRunDescription = "Returns the same answer, but changes nothing";
+
+    public static RenameView Of(string name, ReferenceReport report, IEnumerable<string> notes)
+    {
+        var found = ReferenceView.Of(report);
+        return new(name, report.Targets, report.Queued, [.. notes, .. ReferenceView.NotesOf(found)], found);
+    }
 
     /// <summary>Returns the notes that do not describe one of the references.</summary>
     public IEnumerable<string> OtherNotes() => Notes.Except(ReferenceView.NotesOf(References ?? []));

@@ -57,7 +57,7 @@ internal sealed class RenameOperations(
             : await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, cancellationToken);
         return result switch
         {
-            DirectoryChange.Done => View(renamed, report, [$"Mail clients must log in as {renamed}."]),
+            DirectoryChange.Done => RenameView.Of(renamed, report, [$"Mail clients must log in as {renamed}."]),
             DirectoryChange.AlreadyExists =>
                 Refusal.Conflict("The address is taken", $"{renamed} is already a user or an alias."),
             _ => Refusal.NotFound("user", address),
@@ -97,7 +97,7 @@ internal sealed class RenameOperations(
                 result, "domain", result == DirectoryChange.NotFound ? name : wanted.Name)!;
         }
 
-        return View(
+        return RenameView.Of(
             wanted.Name, report, isOnlySpelling ? [] :
             [
                 $"Publish the DNS records of {wanted.Name}. Its mail is unsigned until its DKIM keys are there.",
@@ -160,17 +160,11 @@ internal sealed class RenameOperations(
 
         return result switch
         {
-            DirectoryChange.Done => View(domain.Name, report, await NotesAsync(tenant)),
+            DirectoryChange.Done => RenameView.Of(domain.Name, report, await NotesAsync(tenant)),
             DirectoryChange.Conflict => Refusal.Conflict(
                 "The tenant is full", $"With the users of {domain.Name}, {tenant.Name} would exceed its user limit."),
             _ => Refusal.Conflict("The domain or the tenant was changed by another request", "Try again."),
         };
-    }
-
-    private static RenameView View(string name, ReferenceReport report, IEnumerable<string> notes)
-    {
-        var found = ReferenceView.Of(report);
-        return new(name, report.Targets, report.Queued, [.. notes, .. ReferenceView.NotesOf(found)], found);
     }
 
     /// <param name="change">Null if no address changes its meaning.</param>

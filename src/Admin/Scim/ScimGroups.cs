@@ -101,10 +101,13 @@ internal sealed class ScimGroups(ScimStore store, GroupOperations groups) : ISci
             .Select(static some => new GroupMembersChange(Remove: some))
             .Concat(joining.Chunk(GroupOperations.MembersPerRequestMax)
                 .Select(static some => new GroupMembersChange(Add: some)));
+
+        // A group whose members are replaced is empty only between the steps, which deserves no warning.
+        var actor = joining.Length > 0 ? caller with { OnWarning = null } : caller;
         Refusal? refusal = null;
         foreach (var step in steps)
         {
-            refusal ??= await groups.ChangeMembersAsync(caller, tenant, name, step, cancel);
+            refusal ??= await groups.ChangeMembersAsync(actor, tenant, name, step, cancel);
         }
 
         if (refusal is null && wanted.ExternalId != group.ExternalId)

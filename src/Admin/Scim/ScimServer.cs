@@ -133,7 +133,12 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
         }
 
         return await RouteAsync(http, new(
-            caller with { Source = http.Connection.RemoteIpAddress?.ToString() }, tenant, name,
+            caller with
+            {
+                Source = http.Connection.RemoteIpAddress?.ToString(),
+                OnWarning = warning => WarningHeader.Add(http.Response, warning),
+            },
+            tenant, name,
             $"{http.Request.Scheme}://{http.Request.Host.ToUriComponent()}{Prefix}", http.Request.Query,
             HttpMethods.IsGet(http.Request.Method) ? http.RequestAborted : CancellationToken.None));
     }

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.References;
+using MailCluster.Admin.Renames;
 using MailCluster.Admin.Search;
 using MailCluster.Admin.Shares;
 using MailCluster.Shared.Mailboxes;
@@ -86,34 +88,47 @@ internal static class SharedMailboxCommand
         });
     }
 
-    private static Command ConvertUser(Terminal terminal, AdminTarget target)
-    {
-        var (address, confirmation) = (CommandArguments.User(), new Confirmation());
-        var command = new Command(
-            "convert", "Turns a user into a shared mailbox; deletes its passwords and second factors") { address };
-        confirmation.AddTo(command);
-        command.SetExamples("shared-mailbox convert info@example.test");
-        return target.Bind(command, async (client, arguments, cancellationToken) =>
-        {
-            var user = arguments.GetRequiredValue(address);
-            confirmation.Require(arguments, terminal, $"Delete the passwords of {user} and end its sessions?");
-            await client.PostAsync($"{PathOf(user)}/convert", cancellationToken);
-            terminal.Line($"{user} is a shared mailbox. Give it members with 'add-member'.");
-        });
-    }
+    private static Command ConvertUser(Terminal terminal, AdminTarget target) => Conversion(
+        terminal, target,
+        new("convert", "Turns a user into a shared mailbox; deletes its passwords and second factors"), toShared: true);
 
-    private static Command Revert(Terminal terminal, AdminTarget target)
+    private static Command Revert(Terminal terminal, AdminTarget target) => Conversion(
+        terminal, target, new("revert", "Turns a shared mailbox into a user, and removes its members"),
+        toShared: false);
+
+    private static Command Conversion(Terminal terminal, AdminTarget target, Command command, bool toShared)
     {
-        var (address, confirmation) = (Address(), new Confirmation());
-        var command = new Command("revert", "Turns a shared mailbox into a user, and removes its members") { address };
+        var address = toShared ? CommandArguments.User() : Address();
+        var (dryRun, confirmation) = (new DryRunOption(), new Confirmation());
+        command.Add(address);
+        command.Add(dryRun);
         confirmation.AddTo(command);
-        command.SetExamples("shared-mailbox revert info@example.test");
-        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        command.SetExamples($"shared-mailbox {command.Name} info@example.test");
+        return target.Bind(command, async (client, arguments, cancel) =>
         {
-            var mailbox = arguments.GetRequiredValue(address);
-            confirmation.Require(arguments, terminal, $"Remove all members of {mailbox}?");
-            await client.PostAsync($"{PathOf(mailbox)}/revert", cancellationToken);
-            terminal.Line($"{mailbox} is a user without a password. Set one with 'user passwd'.");
+            var name = arguments.GetRequiredValue(address);
+            var path = $"{PathOf(name)}/{command.Name}";
+            if (arguments.GetValue(dryRun))
+            {
+                var preview = await client.GetAsync($"{path}/preview", RenameJson.Default.RenameView, cancel);
+                terminal.Line($"{name} would be a {(toShared ? "shared mailbox" : "user")}; nothing was changed.");
+                DryRunOption.Print(terminal.Output, preview.References);
+                return;
+            }
+
+            if (confirmation.IsAsked(arguments, terminal))
+            {
+                // A node of an earlier version has no preview.
+                var preview = await client.FindAsync($"{path}/preview", RenameJson.Default.RenameView, cancel);
+                DryRunOption.Print(terminal.Output, preview?.References);
+            }
+
+            confirmation.Require(
+                arguments, terminal,
+                toShared ? $"Delete the passwords of {name} and end its sessions?" : $"Remove all members of {name}?");
+            await client.PostAsync(path, cancel);
+            terminal.Line(toShared ? $"{name} is a shared mailbox. Give it members with 'add-member'."
+                : $"{name} is a user without a password. Set one with 'user passwd'.");
         });
     }
 

@@ -32,6 +32,14 @@ internal static class SharedMailboxEndpoints
                     shared.RevertAsync(caller, address, cancel).NoContentAsync())
             .Describe("revertSharedMailbox", "Turns a shared mailbox into a user without a password", 404, 409)
             .WithDescription("All memberships end. Shares of single folders and collections stay.");
+        api.MapGet("/shared-mailboxes/{address}/convert/preview",
+                (string address, Caller caller, SharedMailboxOperations shared, CancellationToken cancel) =>
+                    shared.PreviewAsync(caller, address, toShared: true, cancel).OkAsync())
+            .Describe("previewConversion", "Lists what turning a user into a shared mailbox would affect", 404, 409);
+        api.MapGet("/shared-mailboxes/{address}/revert/preview",
+                (string address, Caller caller, SharedMailboxOperations shared, CancellationToken cancel) =>
+                    shared.PreviewAsync(caller, address, toShared: false, cancel).OkAsync())
+            .Describe("previewReversion", "Lists what turning a shared mailbox into a user would affect", 404, 409);
         api.MapPut("/shared-mailboxes/{address}/members/{member}",
                 (string address, string member, MemberRights wanted, Caller caller, SharedMailboxOperations shared,
                     CancellationToken cancel) =>

@@ -5,6 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
+using MailCluster.Admin.Renames;
 using MailCluster.Admin.Shares;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
@@ -77,6 +78,13 @@ internal sealed class SharedMailboxOperations(
         return await FindAsync(caller, wanted.Address, cancellationToken);
     }
 
+    /// <summary>Lists what a conversion in either direction would end, and what would stay.</summary>
+    public Task<Outcome<RenameView>> PreviewAsync(
+        Caller caller, string address, bool toShared, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ReadAccess, address, cancellationToken).RunAsync<RenameView>(async account =>
+            (account.IsShared == toShared ? RequireShared(account) : RequireLocal(account)) is { } refusal ? refusal
+            : await references.PreviewAsync(caller, account, toShared, cancellationToken));
+
     /// <summary>Deletes the user's credentials, which ends the user's sessions. The mail and settings stay.</summary>
     public Task<Refusal?> ConvertAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async user =>
@@ -139,19 +147,24 @@ internal sealed class SharedMailboxOperations(
         RefusalKind.NotFound, "No such shared mailbox",
         $"{account.Address} is a user. Convert it to a shared mailbox first, or share single folders.");
 
+    private static Refusal? RequireLocal(AccountRecord account) => account.DirectoryKey is null ? null
+        : Refusal.Conflict(
+            "The account is kept in a directory",
+            $"The organization's LDAP or Active Directory decides whether {account.Address} is a shared mailbox.");
+
     private async Task<Refusal?> SetSharedAsync(
         Caller caller, AccountRecord account, bool isShared, CancellationToken cancellationToken)
     {
-        if (account.DirectoryKey is not null)
+        if (RequireLocal(account) is { } refusal)
         {
-            return Refusal.Conflict(
-                "The account is kept in a directory",
-                $"The organization's LDAP or Active Directory decides whether {account.Address} is a shared mailbox.");
+            return refusal;
         }
 
+        var preview = await references.PreviewAsync(caller, account, isShared, cancellationToken);
         using var audit = caller.Audit(isShared ? "shared-mailbox.convert" : "shared-mailbox.revert", account)
             .Set("shared", !isShared, isShared);
-        return await store.SetSharedAsync(account, isShared, cancellationToken) == DirectoryChange.Done ? null
-            : Refusal.Conflict("The account was changed by another request", "Try again.");
+        return preview.WarnUnless(
+            caller, await store.SetSharedAsync(account, isShared, cancellationToken) == DirectoryChange.Done ? null
+                : Refusal.Conflict("The account was changed by another request", "Try again."));
     }
 }

@@ -164,6 +164,7 @@ internal sealed class UserOperations(
             : await references.PreviewUserAsync(caller, address, cancellationToken);
         using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
             .Set("address", address, null);
+        audit.SetAffected(caller, preview?.Value?.References);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
         preview?.WarnIfDone(caller, change);
         if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound

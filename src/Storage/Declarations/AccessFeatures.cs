@@ -19,7 +19,10 @@ internal static class AccessFeatures
                     Text("foreign_hash", 4096).Secret().OrNull(),
                     Text("app_passwords", 1 << 20).Secret().OrNull() with { IsRight = true },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
-                ]) with { IsIndivisible = true }),
+                ]) with { IsIndivisible = true })
+        {
+            Conversion = Conversions.Passwords,
+        },
         new(
             "administrators",
             OfTenant("administrator").Copied(
@@ -29,6 +32,7 @@ internal static class AccessFeatures
                     .. ScramKeys(), Time("created"), Text("provider_subject").OrNull(),
                 ]) with { RowsMax = AdministratorStore.PerTenantMax })
         {
+            Conversion = Conversions.Administrators,
             References = [UserReferences.Administrators],
         },
         new(
@@ -59,7 +63,10 @@ internal static class AccessFeatures
                 Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
                 RowsMax = 50 * AdministratorStore.PerTenantMax,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
-            }),
+            })
+        {
+            Conversion = Conversions.SecondFactors,
+        },
         new(
             "second factor requirement",
             OwnRow(OwnerKind.Tenant, Authority.Host, Number("requires_second_factor", 0, 2).Or(0))),
@@ -71,32 +78,51 @@ internal static class AccessFeatures
                 Text("address_claim").OrNull(), Text("subject_claim"), Flag("is_required").Or(0)),
             OwnRow(OwnerKind.User, Authority.Trusted, Text("provider_subject").OrNull()))
         {
+            Conversion = Conversions.ProviderLink,
             References = [DomainReferences.ProviderLinks],
         },
         new(
             "SCIM attributes",
             OwnRow(
                 OwnerKind.User, Authority.Tenant, Text("external_id").OrNull(), Text("given_name").OrNull(),
-                Text("family_name").OrNull())),
+                Text("family_name").OrNull()))
+        {
+            Conversion = Conversions.Scim,
+        },
         new(
             "logins",
             OfUser("recent_login", "protocol", owner: "account").LeftOut("they record the use of this server"),
             OfUser("last_login", "at", owner: "account").LeftOut("they record the use of this server"),
-            OfUser("web_session", null, owner: "login").Transient("users log in again")),
-        new("forced password change", OwnRow(OwnerKind.User, Authority.Tenant, Flag("must_change_password").Or(0))),
+            OfUser("web_session", null, owner: "login").Transient("users log in again"))
+        {
+            Conversion = Conversions.Sessions,
+        },
+        new("forced password change", OwnRow(OwnerKind.User, Authority.Tenant, Flag("must_change_password").Or(0)))
+        {
+            Conversion = Conversion.Unaffected("it is cleared with the password"),
+        },
         new(
             "switches",
             OwnRow(OwnerKind.Tenant, Authority.Tenant, Switches("switches_off")),
             OwnRow(OwnerKind.User, Authority.Tenant, Switches("switches_off"), Switches("switches_on")) with
             {
                 IsIndivisible = true,
-            }),
-        new("containment", OwnRow(OwnerKind.User, Authority.Tenant, Number("contained", 0, 2).Or(0))),
+            })
+        {
+            Conversion = Conversions.Switches,
+        },
+        new("containment", OwnRow(OwnerKind.User, Authority.Tenant, Number("contained", 0, 2).Or(0)))
+        {
+            Conversion = Conversions.Containment,
+        },
         new("state of a move", OfUser("user_move", "mailbox").Transient("it describes the mailbox on this server")),
         new(
             "open invitations",
             OfUser("invitation", "owner", owner: "owner").LeftOut("their links lead to this server"),
-            OfTenant("invitation").LeftOut("their links lead to this server")),
+            OfTenant("invitation").LeftOut("their links lead to this server"))
+        {
+            Conversion = Conversions.Invitations,
+        },
     ];
 
     /// <summary>The help desk or a tenant administrator, but never an administrator of the host.</summary>

@@ -30,7 +30,10 @@ internal static class ContentFeatures
             "id name uidvalidity uid_next highest_modseq last_number subscribed octets oldest special_use recent_from "
             + "messages unseen deleted recent wire_octets own_uids_from"),
         OfUser("removed_folder", "id").Transient("it only names the folders of removed mail"),
-        OfUser("mailbox", "id", owner: "id").Transient("it holds counters"));
+        OfUser("mailbox", "id", owner: "id").Transient("it holds counters"))
+    {
+        Conversion = Conversions.Content,
+    };
 
     public static readonly Feature[] All =
     [
@@ -45,14 +48,20 @@ internal static class ContentFeatures
             OfUser("foreign_unique_id", "unique_id").Transient("it is an index of the messages"),
             OfUser("subscription", "name").InFiles(Mail, "name"),
             OfUser("keyword", "id").InFiles(Mail, "id name"),
-            OfUser("more_keyword", "id").InFiles(Mail, "id name")),
+            OfUser("more_keyword", "id").InFiles(Mail, "id name"))
+        {
+            Conversion = Conversions.Content,
+        },
         TextIndex,
         new(
             "IMAP metadata",
             OfUser("annotation", "folder").Copied(
                 Authority.Tenant, Text("name", Annotation.NameLengthMax).Key(), Text("folder", 4000).Key(),
                 Bytes("value", 0, Annotation.ValueOctetsMax))
-                with { RowsMax = Annotation.CountMax, Import = ImportScope.AnyOwner }),
+                with { RowsMax = Annotation.CountMax, Import = ImportScope.AnyOwner })
+        {
+            Conversion = Conversions.Content,
+        },
         new(
             "published calendars",
             OfUser("published_calendar", "collection").Copied(
@@ -70,7 +79,10 @@ internal static class ContentFeatures
             {
                 NotRestoredBecause = "the URL may have been revoked since the backup",
                 Import = ImportScope.Right,
-            }),
+            })
+        {
+            Conversion = Conversions.Published,
+        },
         new(
             "calendars and contacts",
             OfUser("collection_item", "collection").InFiles(
@@ -81,6 +93,7 @@ internal static class ContentFeatures
             OfUser("collection", "id").InFiles(
                 Collections, "id kind name version floor items octets tombstones properties"))
         {
+            Conversion = Conversions.Content,
             References = [UserReferences.Meetings],
         },
         new(
@@ -93,19 +106,29 @@ internal static class ContentFeatures
             new DeclaredTable("tenant_book_change", OwnerKind.Tenant, "tenant", "version").Transient(SyncState)),
         new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it"))
         {
+            Conversion = Conversion.Unaffected("mail that was accepted is still delivered"),
             References = [QueueReferences.Outbound],
         },
 
         // An entry is deleted with its spool row when it expires. Erasing its user makes it expire.
-        new("quarantined mail", OfUser("quarantine", null).LeftOut("release what is wanted before the export")),
+        new("quarantined mail", OfUser("quarantine", null).LeftOut("release what is wanted before the export"))
+        {
+            Conversion = Conversions.Content,
+        },
         new(
             "removed users and mail",
             new DeclaredTable("removed_domain", OwnerKind.Domain, "id", null)
                 .LeftOut("restore what is wanted before the export")),
 
         // Past traffic still counts in the totals of its tenant, and the logs outlive what they describe.
-        new("traffic statistics", OfUser("traffic", null).LeftOut("they count the use of this server")),
-        new("audit log", OfUser("audit", null, owner: "account").LeftOut("it records the changes on this server")),
+        new("traffic statistics", OfUser("traffic", null).LeftOut("they count the use of this server"))
+        {
+            Conversion = Conversions.History,
+        },
+        new("audit log", OfUser("audit", null, owner: "account").LeftOut("it records the changes on this server"))
+        {
+            Conversion = Conversions.History,
+        },
         new(
             "message trace",
             OfDomain("former_name", "name").Transient("it records the renames on this server"),

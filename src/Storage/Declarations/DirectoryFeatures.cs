@@ -22,6 +22,7 @@ internal static class DirectoryFeatures
                 Users,
                 "tenant domain local_part folded suspended removed removed_from removed_forwarding restored_from"))
         {
+            Conversion = Conversions.Suspension,
             References = [TenantReferences.LeftBehind],
         },
         new(
@@ -29,6 +30,7 @@ internal static class DirectoryFeatures
             OfDomain("alias_target", "folded").InFiles(Aliases, "folded position target") with { IsAddress = true },
             OfDomain("alias", "folded").InFiles(Aliases, "folded local_part") with { IsAddress = true })
         {
+            Conversion = Conversions.Forwarding,
             References = [AliasReferences.Targets, AliasReferences.OfOtherTenants],
         },
         new(
@@ -41,13 +43,20 @@ internal static class DirectoryFeatures
             OwnRow(
                 OwnerKind.User, Authority.Host,
                 Flag("suspended_by_host").Or(0) with { Formerly = "CAST(suspended AS integer)" })
-                with { Where = "id = $1 AND suspended" }),
+                with { Where = "id = $1 AND suspended" })
+        {
+            Conversion = Conversions.OfMailbox,
+        },
         new(
             "name",
             OwnRow(OwnerKind.User, Authority.Tenant, Text("display_name").OrNull(), Text("folded_name").OrNull())
-                with { IsIndivisible = true, Import = ImportScope.AnyOwner }),
+                with { IsIndivisible = true, Import = ImportScope.AnyOwner })
+        {
+            Conversion = Conversions.OfMailbox,
+        },
         new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User))
         {
+            Conversion = Conversions.OfMailbox,
             References = [DomainReferences.Limits],
         },
 
@@ -100,6 +109,7 @@ internal static class DirectoryFeatures
                 OwnerKind.User, Authority.Trusted, Text("directory_key", 4096).OrNull(),
                 Flag("directory_suspended").Or(0), Flag("directory_no_login").Or(0)))
         {
+            Conversion = Conversion.Unaffected("only a sync converts an account of the directory"),
             References = [DomainReferences.Directory, DomainReferences.DirectoryEntries],
         },
     ];

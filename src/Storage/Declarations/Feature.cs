@@ -7,4 +7,10 @@ namespace MailCluster.Storage.Declarations;
 internal sealed record Feature(string Name, params DeclaredTable[] Tables)
 {
     public IReadOnlyList<AddressUse> References { get; init; } = [];
+
+    /// <summary>A test requires this of every feature that stores more than temporary data for a user.</summary>
+    public Conversion? Conversion { get; init; }
+
+    /// <summary>A test requires this of every feature that names a group.</summary>
+    public GroupUse? OfGroups { get; init; }
 }

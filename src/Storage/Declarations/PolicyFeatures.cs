@@ -22,10 +22,12 @@ internal static class PolicyFeatures
                 Authority.Tenant, Text("subject"), Text("text", 65_536), Time("starts"), Time("ends"),
                 Time("paused_ends").OrNull(), Text("time_zone").OrNull(), Person()))
         {
+            Conversion = Conversions.Reply,
             References = [UserReferences.Replies],
         },
         new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender")))
         {
+            Conversion = Conversions.Senders,
             References = [ListReferences.UserSenders, ListReferences.TenantSenders],
         },
         new(
@@ -34,6 +36,7 @@ internal static class PolicyFeatures
             OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content set_by activated_by"),
             OfUser("sieve_mark", "hash").Transient(Expires))
         {
+            Conversion = Conversions.Filters,
             References = [ScriptReferences.Scripts],
         },
         new(
@@ -77,6 +80,7 @@ internal static class PolicyFeatures
             Sending(OfUser("account_sending", "name", owner: "account")),
             Sending(OfTenant("tenant_sending")))
         {
+            Conversion = Conversions.Sending,
             References = [DomainReferences.HostSettings],
         },
 
@@ -88,6 +92,7 @@ internal static class PolicyFeatures
                 Text("address").Key() with { IsAddress = true }, Flag("is_external"))
                 with { RowsMax = SendingStore.GrantsPerUserMax, Import = ImportScope.Right })
         {
+            Conversion = Conversions.Grants,
             References = [ListReferences.Grants],
         },
     ];

@@ -62,6 +62,7 @@ internal static class SharingFeatures
             })
         {
             References = [SharingReferences.Addresses],
+            OfGroups = GroupUse.OwnTargets,
         },
         new(
             "group memberships",
@@ -75,17 +76,23 @@ internal static class SharingFeatures
                 GroupOf = static row => row["user_group"],
             })
         {
-            References = [SharingReferences.Memberships],
+            Conversion = Conversions.Memberships,
+            References = [SharingReferences.Memberships, SharingReferences.LastMembers],
+            OfGroups = GroupUse.Members,
         },
         new(
             "shared mailbox",
             OwnRow(OwnerKind.User, Authority.Tenant, Flag("is_shared").Or(0), Flag("copies_sent").Or(0))
-                with { Import = ImportScope.MailboxKind }),
+                with { Import = ImportScope.MailboxKind })
+        {
+            Conversion = Conversion.Unaffected("the conversion itself sets it"),
+        },
         new(
             "master login",
             Right(OwnRow(OwnerKind.User, Authority.Trusted, Flag("is_master").Or(0)))
                 with { CoversTenant = static _ => true })
         {
+            Conversion = Conversions.Master,
             References = [SharingReferences.Masters],
         },
         new(
@@ -104,12 +111,17 @@ internal static class SharingFeatures
             },
             OfUser("share", "mailbox", owner: "grantee").Transient("the grants are copied with their owners"))
         {
+            Conversion = Conversions.Shares,
             References = [SharingReferences.Shares],
+            OfGroups = GroupUse.Shares,
         },
         new(
             "unsubscribed shared folders",
             OfUser("unsubscribed_share", "mailbox", owner: "account").LeftOut("their readers are subscribed again"),
-            OfUser("unsubscribed_share", "folder").Transient("the rows belong to the readers")),
+            OfUser("unsubscribed_share", "folder").Transient("the rows belong to the readers"))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
     ];
 
     private static DeclaredTable Right(DeclaredTable table) =>

@@ -45,6 +45,9 @@ internal sealed record AddressChange(ChangeKind Kind, DomainRecord Domain)
     /// </summary>
     public long[]? Holders { get; init; }
 
+    /// <summary>True if the addresses are a group's, and so have no mailbox.</summary>
+    public bool IsOfGroup { get; init; }
+
     public bool IsRename => Kind == ChangeKind.Rename;
 
     public bool IsMove => Kind == ChangeKind.Move;
@@ -67,6 +70,16 @@ internal sealed record AddressChange(ChangeKind Kind, DomainRecord Domain)
 
     public static AddressChange Remove(DomainRecord domain, IEnumerable<string> localParts) =>
         new(ChangeKind.Remove, domain) { LocalParts = localParts.ToDictionary(Folded.LocalPart) };
+
+    /// <summary>Describes what happens to the old addresses of a group, with one change for each domain.</summary>
+    /// <param name="next">The address that replaces them, or null.</param>
+    public static IEnumerable<AddressChange> OfGroup(IEnumerable<HostedAddress> old, HostedAddress? next) =>
+        old.GroupBy(static address => address.Domain).Select(same =>
+            (next is null ? Remove(same.Key) : Rename(same.Key, next.Domain.Name, keepsAlias: false)) with
+            {
+                LocalParts = same.ToDictionary(static one => one.Name, one => (next ?? one).LocalPart),
+                IsOfGroup = true,
+            });
 
     public static AddressChange Remove(AccountRecord user) =>
         Remove(new(user.Domain, user.Tenant, user.DomainName), [user.LocalPart]);

@@ -38,6 +38,12 @@ internal sealed class AddressScan
     /// <summary>The folded local parts of the change that were found in the rows of users, with those users.</summary>
     public HashSet<(string Name, long Holder)> Mentions { get; } = [];
 
+    /// <summary>The groups whose last members the change takes away.</summary>
+    public List<long> EmptiedGroups { get; } = [];
+
+    /// <summary>The local parts in the domain that a move removes.</summary>
+    public List<string> Dropped { get; } = [];
+
     public long Tenant => Change.Domain.Tenant.Value;
 
     public long Domain => Change.Domain.Id.Value;

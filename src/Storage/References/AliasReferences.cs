@@ -6,9 +6,9 @@ namespace MailCluster.Storage.References;
 /// <summary>The targets of aliases and of forwarding, which is an alias with a user's name.</summary>
 internal static class AliasReferences
 {
-    public static readonly AddressUse Targets = new(FindAsync, FollowAsync);
+    public static readonly AddressUse Targets = new(FindAsync, FollowAsync) { DependsOnRecipient = true };
 
-    public static readonly AddressUse OfOtherTenants = new(FindForeignAsync);
+    public static readonly AddressUse OfOtherTenants = new(FindForeignAsync) { DependsOnRecipient = true };
 
     private const int LeadingMax = 500;
 
@@ -19,13 +19,20 @@ internal static class AliasReferences
         + "WHERE lower(t.target) = ANY ($2) AND d.id = t.domain ";
 
     /// <summary>
-    /// Lists the tenant's aliases that lead to a user, also through other aliases and through alias domains. It reads
-    /// by index, and stops at <see cref="LeadingMax"/>.
+    /// Lists the tenant's aliases and group addresses that lead to a user, also through other aliases and through
+    /// alias domains. It reads by index, and stops at <see cref="LeadingMax"/>.
     /// </summary>
     public static async ValueTask<List<string>> LeadingToAsync(ISqlSession session, AccountRecord user)
     {
-        HashSet<string> found = [];
-        for (List<string> next = [user.Address]; next.Count > 0 && found.Count < LeadingMax;)
+        HashSet<string> found =
+        [
+            .. await session.ListAsync(
+                "SELECT a.folded || '@' || d.name FROM group_member m CROSS JOIN group_address a CROSS JOIN domain d "
+                + "WHERE m.account = $1 AND a.user_group = m.user_group AND d.id = a.domain AND d.tenant = $2 "
+                + $"LIMIT {LeadingMax}", static row => row.Text(0), user.Id.Value, user.Tenant.Value)
+                .ConfigureAwait(false),
+        ];
+        for (List<string> next = [user.Address, .. found]; next.Count > 0 && found.Count < LeadingMax;)
         {
             var byWildcard = next.ToLookup(static address => DomainName.FoldAddress("*@" + Split(address).Domain));
             string[] forms = [.. next.Concat(byWildcard.Select(static one => one.Key)).SelectMany(FormsOf).Distinct()];

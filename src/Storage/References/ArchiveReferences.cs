@@ -3,7 +3,7 @@ namespace MailCluster.Storage.References;
 /// <summary>The user who gets a tenant's archive copies.</summary>
 internal static class ArchiveReferences
 {
-    public static readonly AddressUse Address = new(FindAsync, FollowAsync);
+    public static readonly AddressUse Address = new(FindAsync, FollowAsync) { DependsOnRecipient = true };
 
     private static async ValueTask<string?> FindAffectedAsync(AddressScan scan) =>
         (await scan.TextsAsync("SELECT address FROM tenant_archive WHERE tenant = $1", scan.Tenant)

@@ -119,7 +119,7 @@ internal static class DomainReferences
     /// <summary>Compares what is inherited from the old and the new tenant, or the old and the new domain.</summary>
     private static async ValueTask FindLimitsAsync(AddressScan scan, ReferenceReport report)
     {
-        if (scan.Change is not ({ IsMove: true } or { IsRename: true, IsOfDomain: false }))
+        if (scan.Change is not ({ IsMove: true } or { IsRename: true, IsOfDomain: false, IsOfGroup: false }))
         {
             return;
         }

@@ -11,7 +11,7 @@ internal sealed class ListReferences(
 {
     public static readonly AddressUse Grants = new ListReferences(
         "grant", "Send-as grants", "send_as", "account", "address", ["is_external"],
-        "They have no effect across tenants.").Use;
+        "They have no effect across tenants.").Use with { DependsOnRecipient = true };
 
     public static readonly AddressUse UserSenders = Senders("user_sender", "mailbox");
 

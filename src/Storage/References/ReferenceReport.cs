@@ -31,11 +31,25 @@ internal sealed class ReferenceReport(bool isForHost)
     /// <summary>The <see cref="AddressScan.Mentions"/> of all changes.</summary>
     public HashSet<(long Domain, string Name, long Holder)> Mentions { get; } = [];
 
+    /// <summary>How many members each group loses by all changes together.</summary>
+    public Dictionary<long, long> Leaving { get; } = [];
+
     /// <summary>The kinds that need attention come first, and among them those that misdirect mail.</summary>
     public IEnumerable<(ReferenceKind Kind, List<string> Names, int Count)> Groups => _groups
         .OrderBy(static group => group.Key.Follows)
         .ThenBy(static group => group.Key.Kind is not ("alias" or "forwarding" or "script"))
         .Select(static group => (group.Key, group.Value.Names, group.Value.Count));
+
+    /// <summary>Adds the references of another report, which all stay and have this effect.</summary>
+    public void AddStaying(ReferenceReport other, string effect)
+    {
+        foreach (var (found, names, count) in other.Groups)
+        {
+            var kind = found == ScriptReferences.LeftBehind ? found : found with { Effect = effect, Follows = false };
+            var (kept, before) = _groups.GetValueOrDefault(kind, ([], 0));
+            _groups[kind] = ([.. kept.Concat(names).Take(NamesMax)], before + count);
+        }
+    }
 
     public void Add(ReferenceKind kind, IEnumerable<string> names)
     {

@@ -8,7 +8,11 @@ namespace MailCluster.Storage.References;
 /// <summary>The addresses in Sieve scripts. Only the rules of the console's editor are ever rewritten.</summary>
 internal static class ScriptReferences
 {
-    public static readonly AddressUse Scripts = new(FindAsync, FollowAsync);
+    public static readonly AddressUse Scripts = new(FindAsync, FollowAsync) { DependsOnRecipient = true };
+
+    /// <summary>These scripts are found by the person who has set them up, not by an address in their text.</summary>
+    public static readonly ReferenceKind LeftBehind =
+        new("team-script", "Filters set up in other mailboxes", "They stay, and send mail away. Check them.");
 
     private const string Host = "the host";
 
@@ -70,9 +74,7 @@ internal static class ScriptReferences
         report.Add(
             new("rule", "Filter rules", "They follow the new name.", Follows: true),
             scripts.Where(static one => one.Rewritten is not null).Select(Name));
-        report.Add(
-            new("team-script", "Filters set up in other mailboxes", "They stay, and send mail away. Check them."),
-            leftBehind);
+        report.Add(LeftBehind, leftBehind);
 
         string Name(Script script) => $"\"{script.Name}\" of {scan.NameOf(script.Holder, report)}";
     }

@@ -20,6 +20,8 @@ internal static class SharingReferences
             scan, $"DELETE FROM share WHERE mailbox IN {Moved} AND grantee NOT IN {Moved}",
             $"DELETE FROM share WHERE grantee IN {Moved} AND mailbox NOT IN {Moved}"));
 
+    public static readonly AddressUse LastMembers = new(FindEmptiedAsync);
+
     /// <summary>A move clears the permission in the statement that gives a user the new tenant.</summary>
     public static readonly AddressUse Masters = new(FindMastersAsync);
 
@@ -56,6 +58,8 @@ internal static class SharingReferences
             await AddAsync(
                 "AND g.writers <> 0", "Restricted group addresses",
                 "They are removed, because the groups stay with the old tenant.").ConfigureAwait(false);
+            scan.Dropped.AddRange(
+                await scan.TextsAsync(AddressesOfDomain + "AND g.writers <> 0", scan.Domain).ConfigureAwait(false));
         }
         else if (scan.Change is { Kind: ChangeKind.Remove, IsOfDomain: true })
         {
@@ -92,6 +96,30 @@ internal static class SharingReferences
                 new("group", "Group memberships", "They end with the user, and return with a restore.", Follows: true),
                 await scan.TextsAsync(Names + "AND u.folded = ANY ($2)", scan.Domain, names.Keys.ToArray())
                     .ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask FindEmptiedAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (scan.Change is { IsRename: true } or { IsBySync: true } or { IsOfGroup: true })
+        {
+            return;
+        }
+
+        var names = scan.Change.LocalParts?.Keys.ToArray();
+        var groups = await scan.Session.ListAsync(
+            $"SELECT x.id, x.leaving, (SELECT count(*) FROM {GroupSql.Members} WHERE m.user_group = x.id) "
+            + $"FROM (SELECT g.id, count(*) AS leaving FROM {GroupSql.Memberships} WHERE u.domain = $1 "
+            + $"{(names is null ? "" : "AND u.folded = ANY ($2) ")}GROUP BY g.id) x",
+            static row => (row.Number(0), row.Number(1), row.Number(2)),
+            names is null ? [scan.Domain] : [scan.Domain, names]).ConfigureAwait(false);
+        foreach (var (group, leaving, members) in groups)
+        {
+            report.Leaving[group] = report.Leaving.GetValueOrDefault(group) + leaving;
+            if (report.Leaving[group] >= members)
+            {
+                scan.EmptiedGroups.Add(group);
+            }
         }
     }
 

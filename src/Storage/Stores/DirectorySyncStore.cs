@@ -41,7 +41,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     private const string Resume =
         Changed + "suspended = FALSE, directory_suspended = 0" + OfUser + " AND directory_suspended = 1";
 
-    private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3, is_master = 0" + OfUser;
+    private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3" + OfUser;
 
     private const string SetName = "UPDATE account SET display_name = $3, folded_name = $4" + OfUser;
 
@@ -155,7 +155,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             cancellationToken);
     }
 
-    /// <summary>Finds the references to the addresses that these steps rename or remove.</summary>
+    /// <summary>Finds the references to what these steps rename, remove, convert or empty.</summary>
     public async Task<ReferenceReport> FindReferencesAsync(
         TenantContents tenant, IReadOnlyList<SyncStep> steps, CancellationToken cancellationToken)
     {
@@ -169,10 +169,24 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             .GroupBy(static step => (From: step.User!.Address.Domain, To: step.Address.Domain, step.Targets.IsEmpty))
             .Select(static same => ChangeOf(same.Key.From, same.Key.To, same) with { KeepsAlias = !same.Key.IsEmpty });
         var report = new ReferenceReport(isForHost: false) { SkipsQueue = true };
+        var references = new ReferenceStore(engine, rules);
         foreach (var change in renamed.Concat(removed))
         {
-            _ = await new ReferenceStore(engine, rules).FindAsync(change, report, cancellationToken)
-                .ConfigureAwait(false);
+            _ = await references.FindAsync(change, report, cancellationToken).ConfigureAwait(false);
+        }
+
+        foreach (var change in ConversionsOf(steps))
+        {
+            await references.FindAsync(change, report, cancellationToken).ConfigureAwait(false);
+        }
+
+        // The addresses of these groups have steps of their own.
+        foreach (var groups in steps
+            .Where(static step => step is { Action: SyncAction.RemoveGroup } or { Group: { Stored: { }, Members: [] } })
+            .GroupBy(static step => step.Action, static step => step.Group!.Stored!.Id))
+        {
+            var change = groups.Key == SyncAction.RemoveGroup ? GroupEvent.Removed : GroupEvent.Emptied;
+            await references.FindAsync([.. groups], change, report, cancellationToken).ConfigureAwait(false);
         }
 
         return report;
@@ -200,6 +214,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             Holders = renames.Any(static one => one.Holders is null) ? null
                 : [.. renames.SelectMany(static one => one.Holders!).Distinct()],
         };
+
+    private static IEnumerable<KindChange> ConversionsOf(IEnumerable<SyncStep> steps) => steps
+        .Where(static step => step.Action == SyncAction.SetLogin && step.HasNoLogin != step.User!.IsShared)
+        .GroupBy(static step => (step.User!.Address.Domain, step.HasNoLogin), static step => step.User!)
+        .Select(static users => new KindChange(
+            users.Key.Domain, users.ToDictionary(static user => user.Id, static user => user.Address.LocalPart),
+            users.Key.HasNoLogin, IsBySync: true));
 
     private static string[] NamesOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.Address.Name)];
 
@@ -333,17 +354,6 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     private static async ValueTask<List<SyncStep>> ChangeUsersAsync(
         ISqlSession session, long domain, List<SyncStep> batch)
     {
-        if (batch[0].Action == SyncAction.SetLogin)
-        {
-            _ = await session.RunAsync("DELETE FROM web_session WHERE login = ANY ($1)", IdsOf(batch))
-                .ConfigureAwait(false);
-
-            // The former members must not be back if the user becomes a shared mailbox again.
-            _ = await session.RunAsync(
-                "DELETE FROM share WHERE mailbox = ANY ($1) AND kind = 1",
-                IdsOf(batch.Where(static step => !step.HasNoLogin))).ConfigureAwait(false);
-        }
-
         var changed = await (batch[0].Action switch
         {
             SyncAction.Link => RunAsync(
@@ -352,9 +362,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             SyncAction.SetLogin => RunAsync(SetLogin, static step => [step.HasNoLogin ? 1L : 0L]),
             var action => RunAsync(action == SyncAction.Suspend ? Suspend : Resume, static _ => []),
         }).ConfigureAwait(false);
-        return [.. batch.Where((_, index) => changed[index] > 0)];
+        List<SyncStep> done = [.. batch.Where((_, index) => changed[index] > 0)];
+        foreach (var change in ConversionsOf(done))
+        {
+            await ReferenceStore.FollowAsync(session, change).ConfigureAwait(false);
+        }
 
-        static long[] IdsOf(IEnumerable<SyncStep> steps) => [.. steps.Select(static step => step.User!.Id)];
+        return done;
 
         Task<List<int>> RunAsync(string sql, Func<SyncStep, object?[]> more) =>
             session.RunEachAsync(sql, batch.Select(step => (object?[])[step.User!.Id, domain, .. more(step)])).AsTask();

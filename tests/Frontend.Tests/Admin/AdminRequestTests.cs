@@ -91,6 +91,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "tenants/json.test/groups", """
             {"name":"g","address":"g@json.test","writers":"tenant","members":["ann@json.test"]}
             """),
+        ("POST", "tenants/json.test/groups/g/preview", """{"address":"h@json.test"}"""),
+        ("POST", "tenants/json.test/groups/g/members/preview", """{"remove":["ann@json.test"]}"""),
         ("PATCH", "tenants/json.test/groups/g", """{"name":"G","address":"g@json.test","writers":"members"}"""),
         ("PATCH", "tenants/json.test/groups/g/members", """{"add":["bob@json.test"],"remove":["ann@json.test"]}"""),
         ("PUT", "tenants/t/trace", """{"subjects":false}"""),

@@ -23,6 +23,15 @@ internal static class GroupRoles
         {
             Path = $"{All}/Sales/members", Before = [Add],
         },
+        new($"POST {Route}/{{group}}/preview", Who.ChangeTenant, null, """{"address":"sales@{domain}"}""")
+        {
+            Path = $"{All}/Sales/preview", Before = [Add],
+        },
+        new($"POST {Route}/{{group}}/members/preview", Who.ChangeTenant, null, """{"add":["{address}"]}""")
+        {
+            Path = $"{All}/Sales/members/preview", Before = [Add],
+        },
+        new($"GET {Route}/{{group}}/removal", Who.ReadAccess) { Path = $"{All}/Sales/removal", Before = [Add] },
         new($"DELETE {Route}/{{group}}", Who.ChangeTenant, "group.remove") { Path = $"{All}/Sales", Before = [Add] },
     ];
 }

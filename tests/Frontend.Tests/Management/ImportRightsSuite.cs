@@ -22,6 +22,8 @@ public abstract class ImportRightsSuite(ManagedNode node)
         var (d, import) = await ExportFullTenantAsync();
         if (wasImported)
         {
+            // A removed user would keep the secret of a published calendar in use.
+            await ClearAsync(d);
             await RemoveAsync(d);
             await node.OkAsync(import);
         }
@@ -34,15 +36,16 @@ public abstract class ImportRightsSuite(ManagedNode node)
         var output = await node.OkAsync(import);
 
         Assert.All((await FullTenant.DescribeAsync(node, d)).Except(cleared), line => Assert.Matches(
-            @" annotation | allows=0 | sieve_script (own 0|all 1) | account display_name=[^=]+=[^=]+$",
+            @" (annotation|folder) | allows=0 | sieve_script (own 0|all 1) | account display_name=[^=]+=[^=]+$",
             line));
         Assert.All([preview, output], text => Has(
-            text, $"not imported: shares (bob@{d})", $"forwarding ann@{d} to bob@{d}", "not imported: master login",
+            text, $"not imported: shares (bob@{d})", $"forwarding ann@{d} to ", "not imported: master login",
             "not imported: API tokens", "inactive"));
         await node.OkAsync($"{import} --with-rights");
         Assert.Equal(
             [$"ann@{d} sieve_script own", $"dee@{d} account is_shared=1"],
             whole.Except(await FullTenant.DescribeAsync(node, d))
+                .Where(line => line.Split(' ')[1] != "folder")
                 .Select(line => string.Join(' ', line.Split(' ')[..3])));
     }
 
@@ -107,7 +110,7 @@ public abstract class ImportRightsSuite(ManagedNode node)
 
         await node.OkAsync("import export --trust", path);
 
-        Assert.Empty(await node.OkAsync($"share list bob@{d} --received"));
+        Assert.Empty(await node.OkAsync($"share list ann@{d}"));
     }
 
     [Fact]

@@ -4,6 +4,8 @@ using MailCluster.Admin.References;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Management;
@@ -183,6 +185,137 @@ public abstract class ReferenceSuite(ManagedNode node)
         await ChangeAsync(d, $"domain remove {d} --with-users", $"Administrators: boss@{d}", $"meetings: ann@{d}");
         Has(await node.OkAsync($"tenant remove {d} --dry-run"), $"boss@{d}", "tokens: reports", "LDAP directory");
         await node.OkAsync($"tenant remove {d}");
+    }
+
+    [Fact]
+    public void Every_feature_declares_what_a_conversion_and_the_change_of_a_group_do_to_it()
+    {
+        Assert.Empty(
+            from feature in Features.All
+            where feature.Tables.Any(table => table is { Owner: OwnerKind.User, Transfer: not Transfer.None })
+                && feature.Conversion is null or { Rules: [], Reason: null }
+            select $"{feature.Name} needs a Conversion");
+        Assert.Empty(
+            from feature in Features.All
+            where feature.Tables.Any(table => table is { Owner: OwnerKind.User, Import: ImportScope.Right })
+                && feature.Conversion is { Rules: [] }
+            select $"{feature.Name} is a right, which a conversion must end or name");
+        Assert.Empty(
+            from feature in Features.All
+            from table in feature.Tables
+            where table.Columns.Any(column => column.IdOfName?.Contains("user_group", StringComparison.Ordinal) == true)
+                && (feature.OfGroups is null || table.GroupOf is null)
+            select $"{feature.Name} needs OfGroups and GroupOf");
+    }
+
+    [Fact]
+    public async Task A_conversion_in_either_direction_ends_the_logins_and_names_what_stays()
+    {
+        var d = await AddFullTenantAsync();
+        await node.OkAsync($"admin add ann@{d} --tenant {d}");
+        string[] staying =
+        [
+            $"memberships: Team <team@{d}>.", $"Forwarding targets: bob@{d}.", "Published calendars: work.",
+            "scripts: own.", $"Aliases: info@{d}.", $"Work with bob@{d}", $"other mailboxes: dee@{d}.", "ann@far.test",
+            "Automatic reply", "Single sign-on", "SCIM", $"Administrators: ann@{d}", "Sender list", "Sending settings",
+        ];
+        Has(await node.OkAsync($"shared-mailbox convert ann@{d} --dry-run"), "Passwords", "Second factors", "Master");
+
+        var before = await ChangeAsync(d, $"shared-mailbox convert ann@{d}", staying);
+
+        Assert.Equal(["account", "second_factor"], await LostAsync(before, d));
+        Assert.DoesNotMatch(
+            @"ann@\S+ account .*(is_master|salt|app_passwords)",
+            string.Join('\n', await FullTenant.DescribeAsync(node, d)));
+        await node.OkAsync($"shared-mailbox add-member ann@{d} $Team");
+        Has(await node.OkAsync($"shared-mailbox revert ann@{d} --dry-run"), "Members: $Team.");
+        Assert.Equal(
+            ["account", "share"], await LostAsync(await ChangeAsync(d, $"shared-mailbox revert ann@{d}", staying), d));
+        await node.RefusedAsync("is a user", $"shared-mailbox revert ann@{d} --dry-run");
+        await node.RefusedAsync("Active Directory", $"shared-mailbox revert dee@{d} --dry-run");
+    }
+
+    [Fact]
+    public async Task References_follow_the_new_address_of_a_group()
+    {
+        var (d, second) = await AddSalesAsync();
+        await node.OkAsync($"user forward ann@{d} sales+ann@{second}");
+        await node.OkAsync($"send-as add ann@{d} sales@{second}");
+        await PutAsync(Caller.Host, d, "own", $"redirect \"sales@{second}\";");
+        await TestMail.SendAsync(node.Running, $"orders@{second}", "Subject: 1");
+        await node.RefusedAsync("already a user", $"group set Sales --tenant {d} --address bob@{d} --dry-run");
+
+        await ChangeAsync(
+            d, $"group set Sales --tenant {d} --address retail@{d}", $"addresses: sales@{second}.", "\"own\" of ann@");
+
+        await TestMail.SendAsync(node.Running, $"orders@{second}", "Subject: 2");
+        await TestMail.SendAsync(node.Running, $"ann@{d}", "Subject: 3");
+        using var bob = await node.LogInAsync($"bob@{d}");
+        await bob.Inbox.OpenAsync(MailKit.FolderAccess.ReadOnly, Cancelled);
+        Assert.Equal(3, bob.Inbox.Count);
+        Has(await node.OkAsync($"send-as list ann@{d}"), $"retail@{d}");
+    }
+
+    [Theory]
+    [InlineData("group set Sales --tenant DOMAIN --writers members", "only from its writers")]
+    [InlineData("group set Sales --tenant DOMAIN --address none", "Group addresses: sales@")]
+    [InlineData("group remove Sales --tenant DOMAIN", "with $Sales. These rights end")]
+    [InlineData("group remove-member Sales bob@DOMAIN --tenant DOMAIN", "with $Sales. Nobody has")]
+    [InlineData("user remove bob@DOMAIN", "Group addresses: sales@")]
+    [InlineData("domain remove DOMAIN --with-users", "lose the last member")]
+    [InlineData("domain move DOMAIN buyer.DOMAIN", "lose the last member")]
+    public async Task A_change_that_closes_the_address_of_a_group_names_what_leads_there(string command, string named)
+    {
+        var (d, second) = await AddSalesAsync();
+        await node.OkAsync($"tenant add buyer.{d}");
+
+        await ChangeAsync(
+            d, command.Replace("DOMAIN", d, StringComparison.Ordinal), $"Aliases: orders@{second}.", named);
+    }
+
+    [Fact]
+    public async Task A_group_address_leads_to_each_member_and_ends_only_with_all_of_them()
+    {
+        var (d, second) = await AddSalesAsync();
+        await node.OkAsync($"user add cy@{second}");
+        await node.OkAsync($"group add-member Sales cy@{second} --tenant {d}");
+
+        var both = await node.Service<ReferenceOperations>()
+            .PreviewUsersAsync(Caller.Host, [$"bob@{d}", $"cy@{second}"], Cancelled);
+
+        Assert.Equal([$"sales@{second}"], both.Value!.Single(one => one.Kind == "group-address").Names);
+        Has(await node.OkAsync($"user show bob@{d}"), $"Aliases: orders@{second}, sales@{second}");
+        Assert.DoesNotMatch("sales@", await node.OkAsync($"user remove bob@{d} --dry-run"));
+        Assert.DoesNotMatch("sales@", await node.OkAsync($"group remove-member Sales bob@{d} --tenant {d}"));
+    }
+
+    [Fact]
+    public async Task A_sync_names_what_its_conversions_and_its_emptied_or_removed_groups_affect()
+    {
+        var ((d, second), syncs) = (await AddSalesAsync(), node.Service<DirectorySyncStore>());
+        var tenant = await syncs.ReadAsync((await AnnAsync(d)).Tenant!.Value, Cancelled);
+        var bob = tenant.Users.Single(user => user.Address.Name == "bob");
+        SyncStep emptying = new(SyncAction.SetGroup, bob.Address) { Group = new(tenant.Groups[0], "key", "Sales", []) };
+
+        Has(await NotesAsync(emptying), $"ann@{d} with $Sales. Nobody has");
+        Has(await NotesAsync(emptying with { Action = SyncAction.RemoveGroup }), "with $Sales. These rights end");
+        Has(
+            await NotesAsync(new(SyncAction.SetLogin, bob.Address) { User = bob, HasNoLogin = true }),
+            $"Sales <sales@{second}> (bob@{d})");
+
+        async Task<string> NotesAsync(SyncStep step) => string.Concat(
+            ReferenceView.NotesOf(ReferenceView.Of(await syncs.FindReferencesAsync(tenant, [step], Cancelled))));
+    }
+
+    /// <summary>Only bob is in Sales, which reads ann's inbox. In a second domain, orders@ leads to sales@.</summary>
+    private async Task<(string Tenant, string Second)> AddSalesAsync()
+    {
+        var (d, second) = (await node.AddTenantAsync(), node.NewName());
+        await node.OkAsync($"domain add {second} --tenant {d}");
+        await node.OkAsync($"group add Sales bob@{d} --tenant {d} --address sales@{second}");
+        await node.OkAsync($"alias add orders@{second} sales@{second}");
+        await node.OkAsync($"share add ann@{d} $Sales --folder INBOX");
+        return (d, second);
     }
 
     private static IEnumerable<string> Replace(IEnumerable<string> lines, string old, string name) =>

@@ -25,6 +25,8 @@ internal static class ShareRoles
         {
             Before = [Convert],
         },
+        new("GET shared-mailboxes/{address}/convert/preview", Who.ReadAccess),
+        new("GET shared-mailboxes/{address}/revert/preview", Who.ReadAccess) { Before = [Convert] },
         new(Convert, Who.ChangeTenant, "shared-mailbox.convert"),
         new("POST shared-mailboxes/{address}/revert", Who.ChangeTenant, "shared-mailbox.revert") { Before = [Convert] },
         new("PUT shared-mailboxes/{address}/members/{member}", Who.ChangeTenant, "shared-mailbox.add-member",

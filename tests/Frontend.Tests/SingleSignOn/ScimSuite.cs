@@ -121,6 +121,27 @@ public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_audit_log_names_a_group_address_that_a_change_closes()
+    {
+        var (ann, bob) = (await IdOfAsync("ann"), await IdOfAsync("bob"));
+        await node.OkAsync($"group add Pay ann@{_domain} --tenant {_domain} --address pay@{_domain}");
+        var id = (await IdsAsync("Groups"))[0];
+
+        foreach (var members in (string[])[$"{{'value':'{bob}'}}", "", $"{{'value':'{ann}'}}"])
+        {
+            await SendAsync(200, $"PUT Groups/{id}", $"{{'displayName':'Pay','members':[{members}]}}");
+        }
+
+        await SendAsync(204, $"DELETE Users/{ann}");
+        await SendAsync(204, $"DELETE Groups/{id}");
+
+        Assert.Equal(
+            ["group.members", "user.remove", "group.remove"],
+            await node.SqlAsync(
+                "SELECT action FROM audit WHERE changes LIKE $1 ORDER BY id", $"%Group addresses: pay@{_domain}%"));
+    }
+
+    [Fact]
     public async Task An_unknown_member_keeps_nobody_out_and_a_removed_user_can_leave()
     {
         var (ann, bob) = (await IdOfAsync("ann"), await IdOfAsync("bob"));

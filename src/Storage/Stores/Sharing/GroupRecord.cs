@@ -17,6 +17,9 @@ internal sealed record GroupRecord(
 /// <param name="Name">The user's full name, or null.</param>
 internal sealed record GroupMember(AccountId Id, string Address, string? Name);
 
+/// <param name="HasTargets">The alias has targets of its own, which a directory has given it.</param>
+internal sealed record GroupAddress(long Group, HostedAddress Address, bool HasTargets);
+
 /// <summary>The changes that one transaction makes to a group. What is null or empty stays as it is.</summary>
 internal sealed record GroupEdit
 {
@@ -32,6 +35,8 @@ internal sealed record GroupEdit
     public IReadOnlyList<AccountRecord> Added { get; init; } = [];
 
     public IReadOnlyList<AccountRecord> Removed { get; init; } = [];
+
+    public bool Drops(HostedAddress present) => Address is null ? RemovesAddresses : Address != present;
 }
 
 internal enum GroupOutcome

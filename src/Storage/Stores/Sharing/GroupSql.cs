@@ -35,6 +35,15 @@ internal static class GroupSql
                 new(row.Number(0)), row.Text(1), row.IsNull(2) ? null : PersonName.Clean(row.Text(2))),
             group);
 
+    public static ValueTask<ImmutableArray<GroupAddress>> ListAddressesAsync(ISqlSession session, long[] groups) =>
+        session.ListAsync(
+            "SELECT a.user_group, d.id, d.tenant, d.name, a.local_part, a.has_targets FROM group_address a "
+            + "JOIN domain d ON d.id = a.domain WHERE a.user_group = ANY ($1) ORDER BY a.folded, d.folded",
+            static row => new GroupAddress(
+                row.Number(0), new(new(new(row.Number(1)), new(row.Number(2)), row.Text(3)), row.Text(4)),
+                row.Number(5) != 0),
+            groups);
+
     /// <summary>Adds a group to its alias, and the members of a local group to the alias's targets.</summary>
     public static async ValueTask<AliasRecord> WithGroupAsync(ISqlSession session, AliasRecord alias, long id)
     {

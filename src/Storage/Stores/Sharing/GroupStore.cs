@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
 
 namespace MailCluster.Storage.Stores.Sharing;
 
 /// <summary>Stores the groups of tenants. A trigger deletes a group's members, grants and addresses with it.</summary>
-internal sealed class GroupStore(ISqlEngine engine)
+internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
 {
     public const int PerTenantMax = 10_000;
 
@@ -19,10 +20,6 @@ internal sealed class GroupStore(ISqlEngine engine)
     public const string Groups =
         "SELECT x.id, x.tenant, x.name, x.writers, x.directory_key, "
         + $"(SELECT count(*) FROM {GroupSql.Members} WHERE m.user_group = x.id) FROM user_group x WHERE x.tenant = $1 ";
-
-    private const string Addresses =
-        "SELECT a.user_group, a.local_part || '@' || d.name, a.domain, a.folded FROM group_address a "
-        + "JOIN domain d ON d.id = a.domain WHERE a.user_group = ANY ($1) ORDER BY a.folded, d.folded";
 
     /// <summary>Returns a page of a tenant's groups in the order of their names.</summary>
     /// <param name="after">The last name of the previous page, or null.</param>
@@ -58,11 +55,19 @@ internal sealed class GroupStore(ISqlEngine engine)
                     : (GroupOutcome.Done, await NoticeAsync(session, group.Tenant, null).ConfigureAwait(false)),
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 
-    private static ValueTask<ImmutableArray<AddressRow>> AddressesAsync(ISqlSession session, params long[] groups) =>
-        session.ListAsync(
-            Addresses,
-            static row => new AddressRow(row.Number(0), row.Text(1), new(row.Number(2)), row.Text(3)),
-            groups);
+    /// <summary>Returns what the change of a group would return.</summary>
+    public ValueTask<GroupOutcome> CheckAsync(GroupRecord group, GroupEdit edit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session => await CheckAsync(
+                session, group.Tenant, group.Id, edit, await AddressesAsync(session, group.Id).ConfigureAwait(false))
+                .ConfigureAwait(false),
+            cancellationToken);
+
+    private static async ValueTask<ImmutableArray<HostedAddress>> AddressesAsync(ISqlSession session, long group) =>
+    [
+        .. (await GroupSql.ListAddressesAsync(session, [group]).ConfigureAwait(false))
+            .Select(static row => row.Address),
+    ];
 
     private static async ValueTask<ImmutableArray<GroupRecord>> ListAsync(
         ISqlSession session, string condition, params object?[] values)
@@ -73,8 +78,8 @@ internal sealed class GroupStore(ISqlEngine engine)
                 row.Number(0), new(row.Number(1)), row.Text(2), (GroupWriters)row.Number(3), !row.IsNull(4),
                 (int)row.Number(5)),
             values).ConfigureAwait(false);
-        var addresses = (await AddressesAsync(session, [.. groups.Select(static one => one.Id)]).ConfigureAwait(false))
-            .ToLookup(static row => row.Group, static row => row.Address);
+        var addresses = (await GroupSql.ListAddressesAsync(session, [.. groups.Select(static one => one.Id)])
+            .ConfigureAwait(false)).ToLookup(static row => row.Group, static row => row.Address.ToString());
         return [.. groups.Select(group => group with { Addresses = [.. addresses[group.Id]] })];
     }
 
@@ -88,7 +93,7 @@ internal sealed class GroupStore(ISqlEngine engine)
 
     /// <summary>Removed users count as members, because they can be restored.</summary>
     private static async ValueTask<GroupOutcome> CheckAsync(
-        ISqlSession session, TenantId tenant, long id, GroupEdit edit, ImmutableArray<AddressRow> addresses)
+        ISqlSession session, TenantId tenant, long id, GroupEdit edit, ImmutableArray<HostedAddress> addresses)
     {
         if (edit.Name is { } name && await session.NumberAsync(
             "SELECT id FROM user_group WHERE tenant = $1 AND folded = $2 AND id <> $3", tenant.Value,
@@ -97,7 +102,7 @@ internal sealed class GroupStore(ISqlEngine engine)
             return GroupOutcome.NameTaken;
         }
 
-        if (edit.Address is { } address && !addresses.Any(one => one.Is(address)))
+        if (edit.Address is { } address && !addresses.Contains(address))
         {
             if (!await RenameStore.IsCurrentAsync(session, address.Domain).ConfigureAwait(false))
             {
@@ -133,8 +138,8 @@ internal sealed class GroupStore(ISqlEngine engine)
             .ConfigureAwait(false) >= PerTenantMax ? GroupOutcome.TooManyGroups
         : GroupOutcome.Done;
 
-    private static async ValueTask WriteAsync(
-        ISqlSession session, long id, GroupEdit edit, ImmutableArray<AddressRow> addresses)
+    private async ValueTask WriteAsync(
+        ISqlSession session, long id, GroupEdit edit, ImmutableArray<HostedAddress> addresses)
     {
         if (edit.Name is { } name)
         {
@@ -150,12 +155,19 @@ internal sealed class GroupStore(ISqlEngine engine)
                 .ConfigureAwait(false);
         }
 
-        foreach (var old in addresses.Where(one => edit.Address is { } kept ? !one.Is(kept) : edit.RemovesAddresses))
+        foreach (var change in AddressChange.OfGroup(addresses.Where(edit.Drops), edit.Address)
+            .Where(static change => change.IsRename))
         {
-            _ = await session.DeleteAliasAsync(old.Domain, old.Folded).ConfigureAwait(false);
+            await ReferenceStore.FollowAsync(session, change, rules).ConfigureAwait(false);
+            DirectorySession.Announce(session, new(change.Domain.Name, Limits: true));
         }
 
-        if (edit.Address is { } address && !addresses.Any(one => one.Is(address)))
+        foreach (var old in addresses.Where(edit.Drops))
+        {
+            _ = await session.DeleteAliasAsync(old.Domain.Id, old.Name).ConfigureAwait(false);
+        }
+
+        if (edit.Address is { } address && !addresses.Contains(address))
         {
             await session.InsertAliasesAsync(address.Domain.Id, [(address.LocalPart, [])]).ConfigureAwait(false);
             _ = await GroupSql.LinkAsync(session, address, id, hasTargets: false).ConfigureAwait(false);
@@ -190,9 +202,4 @@ internal sealed class GroupStore(ISqlEngine engine)
                 return (outcome, await NoticeAsync(session, tenant, edit.Address).ConfigureAwait(false));
             },
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
-
-    private sealed record AddressRow(long Group, string Address, DomainId Domain, string Folded)
-    {
-        public bool Is(HostedAddress address) => address.Domain.Id == Domain && address.Name == Folded;
-    }
 }

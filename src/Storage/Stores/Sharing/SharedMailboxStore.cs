@@ -1,6 +1,7 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Storage.Stores.Sharing;
 
@@ -9,11 +10,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
 {
     private const int LockAttemptsMax = 20;
 
-    /// <summary>The credentials are deleted because nodes of the previous release do not know is_shared.</summary>
-    private const string SetShared =
-        "UPDATE account SET is_shared = $3, is_master = 0, salt = NULL, iterations = NULL, stored_key = NULL, "
-        + "server_key = NULL, foreign_hash = NULL, app_passwords = NULL, must_change_password = 0, "
-        + "has_second_factor = 0, credential_version = credential_version + 1 "
+    private const string SetShared = "UPDATE account SET is_shared = $3, credential_version = credential_version + 1 "
         + "WHERE id = $1 AND tenant = $2 AND is_shared <> $3";
 
     /// <returns>Conflict if the tenant has reached its user limit.</returns>
@@ -62,11 +59,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
                     return DirectoryChange.NotFound;
                 }
 
-                _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", id).ConfigureAwait(false);
-                _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", id).ConfigureAwait(false);
-                _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", id).ConfigureAwait(false);
-                _ = await session.RunAsync("DELETE FROM share WHERE mailbox = $1 AND kind = 1", id)
-                    .ConfigureAwait(false);
+                await ReferenceStore.FollowAsync(session, KindChange.Of(account, isShared)).ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
             cancellationToken);
