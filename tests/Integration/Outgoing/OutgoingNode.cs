@@ -129,6 +129,10 @@ internal sealed class NodeApi(Node node, string token)
 
     public List<StoredMessage> Mailbox(string user) => Maildrop.Read(node.Pop3, user, Password);
 
+    /// <summary>Counts without an IMAP login, which would create the folder.</summary>
+    public int CountJunk(string user) => Call("GET", $"users/{user}/move")!["folders"]!.AsArray()
+        .Where(folder => (string?)folder!["name"] == "Junk").Sum(folder => (int)folder!["messages"]!);
+
     /// <summary>Waits until the trace of an address contains the text.</summary>
     public void AwaitTrace(string address, string text)
     {

@@ -174,7 +174,7 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.AwaitTrace("bob@kept.test", "no vacation reply: the sender failed SPF");
         Api.AwaitTrace("ann@kept.test", "kept in the mailbox: it could be neither delivered nor bounced");
         Api.AwaitTrace("out@kept.test", "held: it could be neither delivered nor bounced");
-        Until.True(() => Api.Mailbox("ann@kept.test").Count == 1, "the failed forward is in the mailbox");
+        Until.True(() => Api.CountJunk("ann@kept.test") == 1, "the failed forward is in the Junk folder");
         Node.Admin("queue", "remove", (string)Assert.Single(Api.Queue("far-kept.test"))!["id"]!);
         Api.AwaitTrace("out@kept.test", "removed from the queue by an operator");
         Node.Admin("quarantine", "set", "kept.test", "--keep-for", "1d");
@@ -240,8 +240,8 @@ public sealed class TenantGateTests(OutgoingNode fixture) : IClassFixture<Outgoi
 
         SendFromNullSender([.. recipients.Select(local => $"{local}@{name}.test")]);
 
-        Until.True(() => users.All(user => Api.Mailbox(user).Count > 0), "both users have the message");
-        Assert.All(users, user => Assert.Single(Api.Mailbox(user)));
+        Until.True(() => users.All(user => Api.CountJunk(user) > 0), "both users have the message");
+        Assert.All(users, user => Assert.Equal((1, 0), (Api.CountJunk(user), Api.Mailbox(user).Count)));
     }
 
     [Fact]

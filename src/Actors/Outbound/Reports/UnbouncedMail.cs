@@ -1,10 +1,12 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
 
@@ -25,7 +27,7 @@ internal interface IRemoteQuarantine
 /// <param name="quarantine">Is called for the first such copy, because the quarantine depends on the spool.</param>
 internal sealed class UnbouncedMail(
     AccountDirectory directory, MailboxOwners owners, ISpoolStore spool, Func<IRemoteQuarantine> quarantine,
-    MailTrace trace, TimeProvider time)
+    OpenFolders folders, MailTrace trace, TimeProvider time)
 {
     /// <summary>The last error of a copy that is kept in the queue.</summary>
     public const string Held = $"held: {Reason}";
@@ -52,6 +54,9 @@ internal sealed class UnbouncedMail(
             {
                 if (await owners.FindAsync(id.Mailbox) is { } user)
                 {
+                    // A user who only forwards may have no Junk folder yet. If this fails, the inbox takes the copy.
+                    await new FolderSetup(folders).ApplyAsync(id.Mailbox, FolderPlan.ForJunk, CancellationToken.None);
+
                     // The address that led to the first user may be unknown to the others.
                     var recipient = id == route.User ? row.Remote!.ForwardedBy : null;
                     kept.Add(ForMailbox(AsJunk(row), user, recipient ?? user.Address));
