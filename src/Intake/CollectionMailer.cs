@@ -8,7 +8,6 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
-using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MimeKit;
 
@@ -65,8 +64,7 @@ internal sealed class CollectionMailer(
         var recipients = ImmutableArray.CreateBuilder<SmtpRecipient>();
         foreach (var address in mail.Recipients)
         {
-            switch (await routes.FromTenantAsync(
-                address, user.Tenant, [mail.Sender, owner.Address, user.Address], ProvedSender.Of(owner)))
+            switch (await routes.FromCalendarAsync(address, mail.Sender, owner, user))
             {
                 case RecipientVerdict.Unavailable:
                     throw new StoreUnavailableException("A recipient could not be resolved.");

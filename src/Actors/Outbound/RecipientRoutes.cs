@@ -168,6 +168,11 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
             _ => true,
         };
 
+    /// <summary>Resolves an attendee. A writer of a calendar has its owner's right to write to a group.</summary>
+    internal ValueTask<RecipientVerdict> FromCalendarAsync(
+        string address, string from, SaslIdentity owner, SaslIdentity writer) =>
+        FromTenantAsync(address, owner.Tenant, [from, owner.Address, writer.Address], ProvedSender.Of(owner));
+
     /// <summary>Returns whether this is a valid SRS address in a hosted domain.</summary>
     internal async ValueTask<bool> IsReturnAddressAsync(SmtpPath path, CancellationToken cancellationToken) =>
         SenderRewriting.IsRewritten(path.LocalPart) && path.Domain is { } domain

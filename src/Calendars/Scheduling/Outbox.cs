@@ -8,7 +8,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Content;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 
@@ -39,7 +38,7 @@ internal sealed class Outbox(
             var (recipients, size) = (new List<string>(), message.Calendar.Size);
             foreach (var address in message.Recipients)
             {
-                if ((_status[address] = await StatusOfAsync(address, size)) is Sent or Delivered)
+                if ((_status[address] = await StatusOfAsync(address, from, size)) is Sent or Delivered)
                 {
                     recipients.Add(ForSmtp(address));
                 }
@@ -102,14 +101,14 @@ internal sealed class Outbox(
     /// <summary>
     /// Checks an address as RCPT would. Mail within the tenant counts as delivered once it is queued.
     /// </summary>
-    private async ValueTask<string> StatusOfAsync(string address, int size)
+    private async ValueTask<string> StatusOfAsync(string address, string from, int size)
     {
         if (!InvitationMail.IsMailable(address))
         {
             return UnknownUser;
         }
 
-        var verdict = await routes.AnywhereAsync(address, user.Tenant, ProvedSender.Of(user), CancellationToken.None);
+        var verdict = await routes.FromCalendarAsync(address, from, user, Agent ?? user);
         if (verdict is RecipientVerdict.Unavailable)
         {
             throw new StoreUnavailableException("An attendee's address could not be resolved.");
