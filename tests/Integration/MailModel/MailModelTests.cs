@@ -61,6 +61,14 @@ public sealed class MailModelTests
         Count("archived elsewhere", result.Archived.Count(mail => mail.Sender is not null));
         Count("in Sent folders", result.InSentFolders.Count);
         Count("queued", result.Queued.Count);
+        Count("sent late", result.Sent.Count(mail => mail.IsLate));
+        Count("quarantined", result.Quarantined.Count);
+        Count("released", result.Released.Count);
+        Count("waited for a move", result.WaitedForMove.Count);
+        Count("relayed for a move", result.Sent.Count(mail => host.Users.Any(user => user.Address == mail.Recipient)));
+        Count("invitations", result.Messages.Count(message => message is { Organizer: not null, Accepted.Count: > 0 }));
+        Count("invitations by members", result.Messages.Count(
+            message => message is { Organizer: { } owner, Accepted.Count: > 0 } && owner != message.User));
         Count("rewritten", result.Sent.Count(mail => mail.Sender!.StartsWith("SRS", StringComparison.Ordinal)));
         Count("replies", result.Sent.Count(mail => mail.Fields("Auto-Submitted").Any() && mail.Mentions("text-of-")));
         Count("bounces", result.Sent.Count(mail => mail.Mentions("message/delivery-status")));

@@ -30,6 +30,14 @@ internal enum ModelMembership
     GroupSendsWithCopy,
 }
 
+/// <summary>A user's state of docs/moving.md in the second round.</summary>
+internal enum ModelMove
+{
+    None,
+    Moving,
+    Held,
+}
+
 internal sealed class ModelUser(ModelTenant tenant, string name)
 {
     public ModelTenant Tenant => tenant;
@@ -66,9 +74,14 @@ internal sealed class ModelUser(ModelTenant tenant, string name)
     /// <summary>The user is suspended after the first round of traffic.</summary>
     public bool WillBeSuspended { get; set; }
 
+    public ModelMove Move { get; set; }
+
+    /// <summary>In the second round, the user's mail goes to the old server, which is the relay host.</summary>
+    public bool WillBeRelayed => Move == ModelMove.Moving && tenant.HasRelayHost;
+
     public override string ToString() =>
         $"{Address}: forwards [{string.Join(' ', Forwards)}] keep={KeepsCopy} script={Script} {ScriptAddress} "
-        + $"away={IsOutOfOffice} grant={Grant} blocks={Blocks} suspended later={WillBeSuspended}";
+        + $"away={IsOutOfOffice} grant={Grant} blocks={Blocks} move={Move} suspended later={WillBeSuspended}";
 }
 
 internal sealed class ModelTenant(ModelHost host, char letter)
@@ -97,6 +110,8 @@ internal sealed class ModelTenant(ModelHost host, char letter)
 
     public bool HasRelayHost { get; set; }
 
+    public bool HasQuarantine { get; set; }
+
     /// <summary>The tenant's script sends a copy of all mail to <see cref="Archive"/>.</summary>
     public bool HasArchive { get; set; }
 
@@ -124,7 +139,8 @@ internal sealed class ModelTenant(ModelHost host, char letter)
 
     public override string ToString() =>
         $"{Domain}: wildcard={WildcardTarget} relay={HasRelayHost} archive={HasArchive} vault={Vault} limit={Limit} "
-        + $"membership={Membership} staff={StaffWriters} suspended later={WillBeSuspended}"
+        + $"membership={Membership} staff={StaffWriters} quarantine={HasQuarantine} "
+        + $"suspended later={WillBeSuspended}"
         + string.Concat(Aliases.Select(alias => $"\n  alias {alias.Key}: {string.Join(' ', alias.Value)}"))
         + string.Concat(Users.Select(user => $"\n  {user}"));
 }
@@ -132,7 +148,8 @@ internal sealed class ModelTenant(ModelHost host, char letter)
 /// <summary>Three tenants with random settings. All names contain the seed, so many hosts can share one node.</summary>
 internal sealed class ModelHost
 {
-    public ModelHost(int seed, Random random)
+    /// <summary>Creates the users without any random settings.</summary>
+    public ModelHost(int seed)
     {
         Seed = seed;
         Tenants = [.. "abc".Select(letter => new ModelTenant(this, letter))];
@@ -142,6 +159,10 @@ internal sealed class ModelHost
         }
 
         Users = [.. Tenants.SelectMany(tenant => tenant.Users)];
+    }
+
+    public ModelHost(int seed, Random random) : this(seed)
+    {
         foreach (ModelTenant tenant in Tenants)
         {
             Generate(tenant, random);
@@ -150,6 +171,14 @@ internal sealed class ModelHost
         foreach (ModelUser user in Users)
         {
             Generate(user, random);
+        }
+
+        // A second sequence leaves the traffic of the rare seeds in MailModelTests as it is.
+        Random more = new(~seed * 31);
+        foreach (ModelTenant tenant in Tenants)
+        {
+            tenant.HasQuarantine = more.Chance(40);
+            tenant.Users.ForEach(user => user.Move = more.Chance(25) ? (ModelMove)more.Next(1, 3) : ModelMove.None);
         }
     }
 

@@ -25,24 +25,24 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
     /// <summary>The subject and Message-ID. Every mail that this message causes quotes one of them.</summary>
     public string Token => $"token-{host.Seed}-{number}-";
 
-    /// <summary>The message is sent after the suspensions.</summary>
+    /// <summary>The message is sent after the suspensions and the start of the moves.</summary>
     public bool IsSecondRound => isSecondRound;
 
-    public ModelClient Client { get; private init; }
+    public ModelClient Client { get; init; }
 
     /// <summary>The user who logs in, or null.</summary>
-    public ModelUser? User { get; private init; }
+    public ModelUser? User { get; init; }
 
     /// <summary>Every second message of a member is sent from a login that opens the shared mailbox.</summary>
     public string? LoginName => User?.SendsAs is { WillBeSuspended: false } shared && number % 2 == 1
         ? $"{shared.Address}*{User.Address}" : User?.Address;
 
     /// <summary>The envelope sender. It is empty for the null sender.</summary>
-    public string Sender { get; private set; } = "";
+    public string Sender { get; set; } = "";
 
-    public string From { get; private set; } = "";
+    public string From { get; set; } = "";
 
-    public string[] Recipients { get; private set; } = [];
+    public string[] Recipients { get; set; } = [];
 
     /// <summary>The message claims to have been delivered to its recipients and to the archives before.</summary>
     public bool ForgesDeliveredTo { get; private init; }
@@ -51,6 +51,17 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
     public string? SrsOwner { get; private init; }
 
     public bool FailsSpf => Client == ModelClient.Outsider && Sender.EndsWith("fail.test", StringComparison.Ordinal);
+
+    /// <summary>The message fails the DMARC policy p=quarantine.</summary>
+    public bool IsJunk => From.EndsWith("@junk.test", StringComparison.Ordinal);
+
+    /// <summary>For an invitation, the owner of the calendar in which <see cref="User"/> stores the meeting.</summary>
+    public ModelUser? Organizer { get; init; }
+
+    public string Meeting =>
+        $"BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:model\r\nBEGIN:VEVENT\r\nUID:{Token}\r\nSUMMARY:{Token}\r\n"
+        + $"DTSTAMP:20261201T100000Z\r\nDTSTART:20500101T100000Z\r\nORGANIZER:mailto:{From}\r\n"
+        + $"ATTENDEE:mailto:{Recipients[0]}\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
 
     /// <summary>The recipients that the node has taken responsibility for.</summary>
     public List<string> Accepted { get; } = [];
@@ -103,6 +114,32 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         return message;
     }
 
+    public static ModelMessage Junk(ModelHost host, int number, bool isSecondRound, Random random)
+    {
+        ModelMessage message = new(host, number, isSecondRound);
+        message.Sender = message.From = $"{message.OutsideName}@junk.test";
+        message.Recipients = [.. new[] { message.PickRecipient(random), message.PickRecipient(random) }.Distinct()];
+        return message;
+    }
+
+    /// <summary>Ann invites one address, from her own calendar or from that of her shared mailbox.</summary>
+    public static ModelMessage Invitation(ModelTenant tenant, int number, bool isSecondRound, Random random)
+    {
+        ModelUser organizer = tenant.Users[tenant.Membership == ModelMembership.NotShared ? 0 : random.Next(2)];
+        ModelMessage message = new(tenant.Host, number, isSecondRound)
+        {
+            Client = ModelClient.User, User = tenant.Users[0], Organizer = organizer,
+            Sender = organizer.Address, From = organizer.Address,
+        };
+
+        // The organizer gets no invitation, and an odd local part would need the escapes of a mailto URI.
+        ModelRoutes routes = new(tenant.Host);
+        message.Recipients = [Enumerable.Range(0, 1000).Select(_ => message.PickRecipient(random)).First(to =>
+            !to.AsSpan().ContainsAny("\"%!") && !routes.Owns(organizer, to)
+            && routes.Expand(to).All(found => found.Mailbox != organizer && !found.Via.Contains(organizer)))];
+        return message;
+    }
+
     /// <summary>Returns a bounce, or else ordinary mail, from outside to an address that the node has made.</summary>
     public static ModelMessage ToSrsAddress(ModelHost host, int number, string address, string owner, bool isBounce)
     {
@@ -119,8 +156,14 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
             Sender = "x@pass.test", From = "x@pass.test", Recipients = recipients, OwnText = text,
         };
 
+    public bool FindsSuspended(ModelTenant? tenant) => isSecondRound && tenant is { WillBeSuspended: true };
+
+    public bool FindsSuspended(ModelUser user) =>
+        (isSecondRound && user.WillBeSuspended) || FindsSuspended(user.Tenant);
+
     public override string ToString() =>
         $"{Token} by {Client} {LoginName} MAIL <{Sender}> From {From} RCPT {string.Join(' ', Recipients)} "
+        + $"id={Id} invitation={Organizer is not null} "
         + $"forged Delivered-To={ForgesDeliveredTo} second round={isSecondRound}: {string.Join(" | ", Replies)}";
 
     private string PickName(Random random)

@@ -41,6 +41,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
         _dns.AddText("fail.test", "v=spf1 -all");
         _dns.AddText("softfail.test", "v=spf1 ~all");
         _dns.AddText("client.test", "v=spf1 ip4:127.0.0.1 -all");
+        _dns.AddText("_dmarc.junk.test", "v=DMARC1; p=quarantine");
         RelayHost = $"127.0.0.1:{FreePort.Reserve()}";
         _receiver = new(IPEndPoint.Parse(RelayHost), command => ValueTask.FromResult(
             command.StartsWith("RCPT TO:<gone@", StringComparison.Ordinal) ? "550 5.1.1 User unknown" : null));
@@ -170,6 +171,33 @@ internal sealed partial class ModelNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Stores the meeting by CalDAV. Its SCHEDULE-STATUS says whether the attendee was accepted.</summary>
+    public async Task InviteAsync(ModelMessage message)
+    {
+        string user = message.User!.Address, home = $"http://{_node.Endpoint("web")}/dav/calendars/{user}/";
+
+        async Task<string> AskAsync(string method, string path, string? calendar = null)
+        {
+            using HttpRequestMessage request = new(new(method), home + path);
+            request.Headers.Add("Depth", "1");
+            request.Headers.Authorization =
+                new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{Password}")));
+            request.Content = calendar is null ? null : new StringContent(calendar, Encoding.UTF8, "text/calendar");
+            using HttpResponseMessage response = await _http.SendAsync(request, Cancelled);
+            message.Replies.Add($"{method} {response.StatusCode}");
+            return await response.Content.ReadAsStringAsync(Cancelled);
+        }
+
+        string collection = message.Organizer == message.User
+            ? "default" : SharedCalendar().Match(await AskAsync("PROPFIND", "")).Value;
+        await AskAsync("PUT", $"{collection}/{message.Token}.ics", message.Meeting);
+        string stored = await AskAsync("GET", $"{collection}/{message.Token}.ics");
+        if (QueuedStatus().IsMatch(stored.Replace("\r\n ", "", StringComparison.Ordinal)))
+        {
+            message.Accepted.AddRange(message.Recipients);
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
@@ -183,7 +211,9 @@ internal sealed partial class ModelNode : IAsyncDisposable
     private NodeSettings Settings()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 0 };
-        settings.Gateway["SenderChecks"] = "Report";
+        settings.Gateway["SenderChecks"] = "Policy";
+        settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [ { "Endpoint": "127.0.0.1:0", "Tls": "None" } ] }""");
+        settings.Root["Dav"] = new JsonObject { ["AllowPlainHttp"] = true };
         JsonArray bindings = settings.Root["Smtp"]!["Bindings"]!.AsArray();
         (bindings[2]!["Name"], bindings[2]!["Role"], bindings[2]!["Tls"]) = ("relay", "Relay", "StartTls");
         bindings[2]!["RelayFrom"] = new JsonArray("127.0.0.1");
@@ -209,6 +239,12 @@ internal sealed partial class ModelNode : IAsyncDisposable
 
     [GeneratedRegex(@"token-(\d+)-")]
     private static partial Regex SeedInName();
+
+    [GeneratedRegex("shared~[^/]+")]
+    private static partial Regex SharedCalendar();
+
+    [GeneratedRegex(@"SCHEDULE-STATUS=""?1\.")]
+    private static partial Regex QueuedStatus();
 
     private sealed record Page<T>(List<T> Items, string? Next);
 }

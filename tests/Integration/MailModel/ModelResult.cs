@@ -14,6 +14,11 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 
     public bool IsInSentFolder { get; init; }
 
+    /// <summary>The mail was sent only after the limits and suspensions had been lifted.</summary>
+    public bool IsLate { get; init; }
+
+    public bool IsBounce => Mentions("message/delivery-status") || Mentions("message/disposition-notification");
+
     /// <summary>The domains that have signed the message.</summary>
     public IEnumerable<string> Signers =>
         Fields("DKIM-Signature").Select(value => SigningDomain().Match(value).Groups[1].Value);
@@ -23,8 +28,13 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
     public bool Mentions(string text) => Text.Contains(text, StringComparison.Ordinal);
 
     /// <summary>Whether this is the message itself, and not a reply, notification or bounce that it caused.</summary>
-    public bool IsCopyOf(ModelMessage message) =>
-        Fields("Message-ID").Contains($"<{message.Token}@client.test>", StringComparer.Ordinal);
+    public bool IsCopyOf(ModelMessage message) => message.Organizer is null
+        ? Fields("Message-ID").Contains($"<{message.Token}@client.test>", StringComparer.Ordinal)
+        : Mentions(message.Token) && Mentions("text/calendar") && !IsBounce;
+
+    /// <summary>Whether the user's forwarding, script or automatic reply has sent this mail.</summary>
+    public bool IsCausedBy(ModelUser user) =>
+        Recipient == user.FarAddress || (Mentions(user.Text) && Recipient.Contains("x.s", StringComparison.Ordinal));
 
     /// <summary>Returns the unfolded values of a header field, from the top.</summary>
     public IEnumerable<string> Fields(string name) =>
@@ -34,7 +44,7 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 
     public override string ToString() =>
         $"<{Sender}> to <{Recipient}>, From {From}, signed by [{string.Join(' ', Signers)}], "
-        + $"subject {Fields("Subject").FirstOrDefault()}";
+        + $"subject {Fields("Subject").FirstOrDefault()}, late={IsLate} inbox={IsInInbox}";
 
     [GeneratedRegex(@"\n[ \t]+")]
     private static partial Regex Folding();
@@ -49,16 +59,23 @@ internal sealed partial record SeenMail(string Recipient, string? Sender, string
 internal sealed record QueueEntry(
     string Id, string Message, string Sender, string Recipient, string? LastError, string? Held)
 {
-    /// <summary>The copy stays in the queue, unlike one that has failed and is about to be bounced.</summary>
-    public bool IsWaiting => Held is not null || LastError?.StartsWith("delayed", StringComparison.Ordinal) == true;
+    public bool IsJunk => Held == "junk";
 
-    /// <summary>Nothing more happens to the copy. One that was rejected still causes a bounce.</summary>
-    public bool IsSettled => IsWaiting || LastError?.Contains("User unknown", StringComparison.Ordinal) == false;
+    public bool WaitsForMove => Says("being moved");
+
+    /// <summary>The copy stays in the queue until an administrator acts.</summary>
+    public bool IsSettled => Held is not null || WaitsForMove || Says("delayed") || Says("suspended");
+
+    private bool Says(string text) => LastError?.Contains(text, StringComparison.Ordinal) == true;
 }
 
-internal sealed record TraceEntry(string Event, string? Message, string? Mailbox, string? Recipient, string? Reason);
+internal sealed record QuarantineEntry(string Id, string Message, string Recipient);
+
+internal sealed record TraceEntry(
+    string Event, string? Message, string? Mailbox, string? Recipient, string? Reason, string? Sender = null);
 
 /// <summary>Everything that can be seen from outside after the traffic of one seed.</summary>
+/// <param name="Queued">The queue after all limits, suspensions and holds of mailboxes have been lifted.</param>
 internal sealed record ModelResult(
     List<ModelMessage> Messages, List<SeenMail> Sent, List<SeenMail> Stored, List<QueueEntry> Queued,
     List<TraceEntry> Trace)
@@ -68,4 +85,18 @@ internal sealed record ModelResult(
 
     /// <summary>The mail in Sent folders, which is not in <see cref="Stored"/>.</summary>
     public List<SeenMail> InSentFolders { get; init; } = [];
+
+    public List<QuarantineEntry> Quarantined { get; init; } = [];
+
+    /// <summary>The entries that an administrator has released from the quarantine.</summary>
+    public List<QuarantineEntry> Released { get; init; } = [];
+
+    /// <summary>The iCalendar text of each calendar, with the address of its owner.</summary>
+    public List<KeyValuePair<string, string>> Calendars { get; init; } = [];
+
+    /// <summary>The copies that were in the queue until the move of their mailbox had finished.</summary>
+    public List<QueueEntry> WaitedForMove { get; init; } = [];
+
+    /// <summary>The mailboxes whose number of messages changed during their move.</summary>
+    public List<string> ChangedWhileMoving { get; init; } = [];
 }

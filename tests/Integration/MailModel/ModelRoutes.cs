@@ -11,15 +11,22 @@ internal sealed record Destination(string Address, ImmutableList<ModelTenant> Fo
 {
     public bool IsRelayed { get; init; }
 
-    /// <summary>The last user whose forwarding or redirect leads here.</summary>
-    public ModelUser? LastUser { get; init; }
+    /// <summary>The users whose forwarding or scripts lead here, in order.</summary>
+    public ImmutableList<ModelUser> Via { get; init; } = [];
+
+    public ModelUser? LastUser => Via.IsEmpty ? null : Via[^1];
+
+    /// <summary>The user whose sender list applies to this copy, and whose Junk folder takes it.</summary>
+    public ModelUser? Keeper => Mailbox ?? LastUser;
 
     /// <summary>A script's redirect is part of the way here.</summary>
     public bool IsRedirected { get; init; }
+
+    public override string ToString() => string.Join(" -> ", Via.Select(user => user.Address).Append(Address));
 }
 
 /// <summary>Routing and ownership as the manual describes them. It uses none of the product's code.</summary>
-internal sealed partial class ModelRoutes(ModelHost host)
+internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = false)
 {
     public static string DomainOf(string address) => address[(address.LastIndexOf('@') + 1)..];
 
@@ -32,6 +39,11 @@ internal sealed partial class ModelRoutes(ModelHost host)
         _ => address,
     };
 
+    /// <summary>Returns an address of the admin API, which may or may not be quoted, without quotes.</summary>
+    public static string Plain(string address) => Unquote(address) ?? address;
+
+    public static string WithoutTag(string address) => Tag().Replace(address, "@");
+
     /// <summary>Follows aliases and forwarding.</summary>
     public IEnumerable<Destination> Expand(string address) => Expand(Unquote(address)!, [], owner: null);
 
@@ -40,6 +52,11 @@ internal sealed partial class ModelRoutes(ModelHost host)
 
     /// <summary>Follows the scripts of a mailbox, without its user's forwarding.</summary>
     public IEnumerable<Destination> ReachFrom(ModelUser user) => Follow(new(user.Address, [], user), []);
+
+    /// <summary>Follows one redirect of a script in the mailbox.</summary>
+    public IEnumerable<Destination> Redirect(Destination from, string target) =>
+        Expand(target, from.Forwarders.Add(from.Mailbox!.Tenant), owner: null)
+            .Select(next => next with { IsRedirected = true, Via = [.. from.Via, from.Mailbox, .. next.Via] });
 
     /// <summary>Forwarding and the aliases of other tenants neither give nor take the right to an address.</summary>
     /// <param name="asMember">False if the user's shared mailbox is suspended.</param>
@@ -63,10 +80,8 @@ internal sealed partial class ModelRoutes(ModelHost host)
             targets.Add(user.ScriptAddress);
         }
 
-        return targets.SelectMany(target => Expand(target, found.Forwarders.Add(user.Tenant), owner: null))
-            .SelectMany(next => Follow(
-                next with { IsRedirected = true, LastUser = next.LastUser ?? user }, visited.Add(user)))
-            .Prepend(found);
+        return targets.SelectMany(target => Redirect(found, target))
+            .SelectMany(next => Follow(next, visited.Add(user))).Prepend(found);
     }
 
     /// <param name="owner">If set, only this tenant's aliases are followed, and no user's forwarding.</param>
@@ -90,9 +105,14 @@ internal sealed partial class ModelRoutes(ModelHost host)
 
         if (tenant.Users.Find(user => user.Name == name) is { } user)
         {
+            if (isSecondRound && owner is null && user.WillBeRelayed)
+            {
+                return [new(address, way) { IsRelayed = true }];
+            }
+
             Destination mailbox = new(user.Address, way, user);
             IEnumerable<Destination> forwards =
-                Targets(user.Forwards).Select(found => found with { LastUser = found.LastUser ?? user });
+                Targets(user.Forwards).Select(found => found with { Via = found.Via.Insert(0, user) });
             return owner is not null ? [mailbox] : user.KeepsCopy ? forwards.Append(mailbox) : forwards;
         }
 
@@ -111,4 +131,7 @@ internal sealed partial class ModelRoutes(ModelHost host)
 
     [GeneratedRegex(@"\\(.)")]
     private static partial Regex QuotedPair();
+
+    [GeneratedRegex(@"\+\w+@")]
+    private static partial Regex Tag();
 }

@@ -1,18 +1,23 @@
 using System.Diagnostics;
 using System.Formats.Tar;
-using System.Globalization;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 using Xunit;
 
 namespace MailCluster.Integration.MailModel;
 
-/// <summary>Sets up one generated host through the admin API, plays its traffic, and collects the result.</summary>
+/// <summary>
+/// Plays the traffic of one generated host, and collects the result. The second round meets suspended and moving users.
+/// At the end all waiting mail is let through, so that a queue entry cannot stand in for a lost message.
+/// </summary>
 internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 {
     private const int FirstRoundMessages = 8;
     private const int SecondRoundMessages = 3;
     private static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(120);
 
-    private readonly List<ModelMessage> _messages = [];
+    private readonly ModelSetup _setup = new(node, host);
+    private readonly ModelResult _result = new([], [], [], [], []);
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -20,26 +25,154 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
     {
         // Without a start, each search would read the trace of all earlier runs.
         string search = $"trace?since={TimeProvider.System.GetUtcNow().AddSeconds(-1):s}Z";
-        await SetUpAsync();
-        for (int i = 0; i < FirstRoundMessages; i++)
+        ILookup<bool, ModelMessage> rounds = Generate().ToLookup(message => message.IsSecondRound);
+        await _setup.SetUpAsync();
+        await SendAsync(rounds[false]);
+        await ReleaseJunkAsync();
+        await WaitForQueueAsync(entry => entry.IsSettled);
+        await _setup.SetSuspendedAsync(true);
+        await SendDuringMovesAsync(rounds[true]);
+
+        List<QueueEntry> waiting = await WaitForQueueAsync(entry => entry.IsSettled
+            && (!entry.WaitsForMove || host.Users.Any(user => user.WillBeRelayed && user.Address == entry.Recipient)));
+        int onTime = Sent().Count;
+        await EmptyQueueAsync(waiting);
+        foreach ((int index, SeenMail mail) in Sent().Index())
         {
-            await SendAsync(ModelMessage.Generate(host, _messages.Count, isSecondRound: false, random));
+            Record(mail with { IsLate = index >= onTime });
         }
 
-        await WaitForQueueAsync();
-        await SuspendAsync();
-        for (int i = 0; i < SecondRoundMessages; i++)
-        {
-            await SendAsync(ModelMessage.Generate(host, _messages.Count, isSecondRound: true, random));
-        }
-
-        await SendToSrsAddressAsync();
-        List<QueueEntry> queued = await WaitForQueueAsync();
-        List<SeenMail> sent = Sent(), stored = [];
-        List<TraceEntry> trace = await node.ListAsync<TraceEntry>($"{search}&address={host.FarDomain}");
+        _result.Quarantined.AddRange(await ReadQuarantinesAsync());
         foreach (ModelTenant tenant in host.Tenants)
         {
-            stored.AddRange(await ReadMailboxesAsync(tenant));
+            await ReadMailboxesAsync(tenant);
+        }
+
+        await ReadTraceAsync(search);
+
+        // A short queue keeps the polls of the other runs cheap.
+        foreach (QueueEntry entry in _result.Queued)
+        {
+            await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/remove");
+        }
+
+        return _result;
+    }
+
+    private List<ModelMessage> Generate()
+    {
+        List<ModelMessage> messages = [.. Enumerable.Range(0, FirstRoundMessages + SecondRoundMessages)
+            .Select(number => ModelMessage.Generate(host, number, number >= FirstRoundMessages, random))];
+        foreach (int round in Enumerable.Range(0, 2))
+        {
+            ModelTenant inviting = host.Tenants[(host.Seed + round) % host.Tenants.Length];
+            messages.Add(ModelMessage.Junk(host, messages.Count, isSecondRound: round == 1, random));
+            messages.Add(ModelMessage.Invitation(inviting, messages.Count, isSecondRound: round == 1, random));
+        }
+
+        return messages;
+    }
+
+    private async Task SendAsync(params IEnumerable<ModelMessage> messages)
+    {
+        foreach (ModelMessage message in messages)
+        {
+            _result.Messages.Add(message);
+            await (message.Organizer is null ? node.SendAsync(message) : node.InviteAsync(message));
+        }
+    }
+
+    private async Task ReleaseJunkAsync()
+    {
+        string junk = _result.Messages.Single(message => message.IsJunk).Id;
+        _result.Released.AddRange((await ReadQuarantinesAsync()).Where(entry => entry.Message == junk));
+        foreach (QuarantineEntry entry in _result.Released)
+        {
+            await node.CallAsync(HttpMethod.Post, $"quarantine/{entry.Id}/release");
+        }
+    }
+
+    /// <summary>The move of a user whose mail is relayed finishes later, so the routes stay the same.</summary>
+    private async Task SendDuringMovesAsync(IEnumerable<ModelMessage> messages)
+    {
+        Dictionary<ModelUser, int> counts = [];
+        foreach (ModelUser user in host.Users.Where(user => user.Move != ModelMove.None))
+        {
+            await _setup.SetMoveAsync(user, user.Move == ModelMove.Held ? "held" : "moving");
+            counts[user] = await CountMessagesAsync(user);
+        }
+
+        await SendAsync(messages);
+        await SendToSrsAddressAsync();
+        List<QueueEntry> queued = await WaitForQueueAsync(entry => entry.IsSettled);
+        _result.WaitedForMove.AddRange(queued.Where(entry => entry.WaitsForMove));
+        foreach ((ModelUser user, int before) in counts)
+        {
+            if (await CountMessagesAsync(user) != before)
+            {
+                _result.ChangedWhileMoving.Add(user.Address);
+            }
+
+            if (!user.WillBeRelayed)
+            {
+                await _setup.SetMoveAsync(user, "finished");
+            }
+        }
+    }
+
+    private async Task<int> CountMessagesAsync(ModelUser user)
+    {
+        HttpContent move = await node.CallAsync(HttpMethod.Get, $"users/{user.Address}/move");
+        return (await move.ReadFromJsonAsync<JsonNode>(Cancelled))!["folders"]!.AsArray()
+            .Sum(folder => (int)folder!["messages"]!);
+    }
+
+    private async Task EmptyQueueAsync(List<QueueEntry> waiting)
+    {
+        await _setup.SetSuspendedAsync(false);
+        foreach (ModelUser user in host.Users.Where(user => user.WillBeRelayed))
+        {
+            await _setup.SetMoveAsync(user, "finished");
+        }
+
+        foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Limit is not null))
+        {
+            await _setup.SetLimitAsync(tenant, 1000);
+        }
+
+        foreach (QueueEntry entry in waiting.Where(entry => !entry.IsJunk && !entry.WaitsForMove))
+        {
+            await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/{(entry.Held is null ? "retry" : "release")}");
+        }
+
+        _result.Queued.AddRange(await WaitForQueueAsync(entry => entry.Held is not null));
+    }
+
+    private void Record(SeenMail mail)
+    {
+        List<SeenMail> list = host.Tenants.Any(tenant => tenant.Vault == mail.Recipient) ? _result.Archived
+            : mail.IsInSentFolder ? _result.InSentFolders
+            : mail.Sender is null ? _result.Stored : _result.Sent;
+        list.Add(mail);
+    }
+
+    private async Task<List<QuarantineEntry>> ReadQuarantinesAsync()
+    {
+        List<QuarantineEntry> entries = [];
+        foreach (ModelTenant tenant in host.Tenants)
+        {
+            entries.AddRange(await node.ListAsync<QuarantineEntry>($"quarantine?tenant={tenant.Domain}"));
+        }
+
+        return entries;
+    }
+
+    private async Task ReadTraceAsync(string search)
+    {
+        List<TraceEntry> trace = _result.Trace;
+        trace.AddRange(await node.ListAsync<TraceEntry>($"{search}&address={host.FarDomain}"));
+        foreach (ModelTenant tenant in host.Tenants)
+        {
             trace.AddRange(await node.ListAsync<TraceEntry>($"{search}&tenant={tenant.Domain}"));
             if (tenant.WildcardTarget is null)
             {
@@ -48,197 +181,28 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             }
         }
 
-        // A short queue keeps the polls of the other runs cheap.
-        foreach (QueueEntry entry in queued.Where(entry => entry.IsWaiting))
+        // CalDAV gives no id. The invitation is the organizer's only message that was queued without an SMTP session.
+        foreach (ModelMessage invitation in _result.Messages.Where(message => message.Organizer is not null))
         {
-            await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/remove");
+            invitation.Id = trace.Find(entry => entry is { Event: "waiting", Reason: { } reason }
+                && entry.Sender == invitation.Sender && _result.Messages.TrueForAll(other => other.Id != entry.Message)
+                && (reason.Contains("calendar", StringComparison.Ordinal)
+                    || reason.Contains("held", StringComparison.Ordinal)))?.Message ?? "";
         }
-
-        List<SeenMail> archived = [.. sent.Concat(stored).Where(IsArchived)];
-        sent.RemoveAll(IsArchived);
-        stored.RemoveAll(IsArchived);
-        List<SeenMail> inSentFolders = stored.FindAll(mail => mail.IsInSentFolder);
-        stored.RemoveAll(mail => mail.IsInSentFolder);
-        return new(_messages, sent, stored, queued, trace) { Archived = archived, InSentFolders = inSentFolders };
-    }
-
-    private static string ScriptOf(ModelUser user) =>
-        """require ["copy", "editheader", "enotify", "envelope", "fileinto", "reject", "vacation"];"""
-        + user.Script switch
-        {
-            ModelScript.Redirect => $"redirect \"{user.ScriptAddress}\";",
-            ModelScript.RedirectCopy => $"redirect :copy \"{user.ScriptAddress}\";",
-            ModelScript.Vacation => $"vacation :from \"{user.ScriptAddress}\" \"{user.Text}\";",
-            // A reason that is not ASCII cannot be given in the SMTP session, so it causes a bounce.
-            ModelScript.Reject => $"reject \"{user.Text} ü\";",
-            ModelScript.Notify => $"notify \"mailto:{user.FarAddress}\";",
-            ModelScript.DiscardAliasMail => "if envelope :localpart \"to\" \"info\" { discard; }",
-            _ => string.Concat(Enumerable.Range(0, 9).Select(n => $"addheader \"X-{n}\" \"1\"; fileinto \"F{n}\";")),
-        };
-
-    private bool IsArchived(SeenMail mail) => host.Tenants.Any(tenant => tenant.Vault == mail.Recipient);
-
-    private Task<HttpContent> PutAsync(string path, object? body = null) => node.CallAsync(HttpMethod.Put, path, body);
-
-    private async Task SetUpAsync()
-    {
-        foreach (ModelTenant tenant in host.Tenants)
-        {
-            await node.AddDomainAsync(tenant.Domain, tenant.Domain);
-            foreach (ModelUser user in tenant.Users)
-            {
-                await PutAsync($"users/{user.Address}", new { password = ModelNode.Password });
-            }
-        }
-
-        foreach (ModelTenant tenant in host.Tenants)
-        {
-            await SetUpAsync(tenant);
-        }
-
-        foreach (ModelUser user in host.Users)
-        {
-            await SetUpAsync(user);
-        }
-
-        foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Membership != ModelMembership.NotShared))
-        {
-            await ShareAsync(tenant);
-        }
-    }
-
-    private async Task ShareAsync(ModelTenant tenant)
-    {
-        (string path, string member) = ($"shared-mailboxes/{tenant.Users[1].Address}", tenant.Users[0].Address);
-        await node.CallAsync(HttpMethod.Post, $"{path}/convert");
-        await node.CallAsync(
-            HttpMethod.Patch, path, new { copySent = tenant.Membership != ModelMembership.Sends });
-        if (tenant.Membership == ModelMembership.GroupSendsWithCopy)
-        {
-            await node.CallAsync(
-                HttpMethod.Post, $"tenants/{tenant.Domain}/groups", new { name = "team", members = new[] { member } });
-            member = "$team";
-        }
-
-        await PutAsync(
-            $"{path}/members/{member}", new { write = true, send = tenant.Membership >= ModelMembership.Sends });
-    }
-
-    private async Task SetUpAsync(ModelTenant tenant)
-    {
-        if (tenant.HasRelayHost)
-        {
-            await PutAsync($"domains/{tenant.Domain}/relay", new { hosts = (string[])[node.RelayHost] });
-        }
-
-        await node.CallAsync(
-            HttpMethod.Post, $"tenants/{tenant.Domain}/groups",
-            new
-            {
-                name = "staff", address = tenant.Staff, writers = tenant.StaffWriters,
-                members = tenant.Aliases["staff"],
-            });
-
-        // Only an import accepts an alias that names itself, as Postfix's tables do to keep a copy.
-        var aliases = tenant.Aliases.Where(alias => alias.Key != "staff").Select(
-            alias => new { address = $"{alias.Key}@{tenant.Domain}", targets = alias.Value });
-        HttpContent imported =
-            await node.CallAsync(HttpMethod.Post, "imports", new { users = Array.Empty<object>(), aliases });
-        Assert.Contains("\"faults\":[]", await imported.ReadAsStringAsync(Cancelled), StringComparison.Ordinal);
-        if (tenant.WildcardTarget is not null)
-        {
-            await node.AddDomainAsync(tenant.WildcardDomain, tenant.Domain);
-            await PutAsync(
-                $"aliases/*@{tenant.WildcardDomain}", new { targets = (string[])[$"*@{tenant.WildcardTarget}"] });
-        }
-
-        if (tenant.HasArchive)
-        {
-            string content = $"require \"copy\"; redirect :copy \"{tenant.Archive}\";";
-            await PutAsync($"tenants/{tenant.Domain}/sieve/main", new { content, activate = true });
-        }
-
-        if (tenant.Vault is { } vault)
-        {
-            if (ModelRoutes.DomainOf(vault) == tenant.Domain)
-            {
-                await PutAsync($"users/{vault}", new { password = ModelNode.Password });
-                await PutAsync($"users/{vault}/sieve/main", new { content = "discard;", activate = true });
-                await PutAsync($"users/{vault}/reply", new { subject = "Away", text = vault });
-            }
-
-            await PutAsync($"tenants/{tenant.Domain}/archive", new { address = vault });
-        }
-
-        if (tenant.Limit is { } limit)
-        {
-            await node.CallAsync(
-                HttpMethod.Patch, $"sending/tenants/{tenant.Domain}",
-                new { userRecipientsPerDay = limit.ToString(CultureInfo.InvariantCulture) });
-        }
-    }
-
-    private async Task SetUpAsync(ModelUser user)
-    {
-        string path = $"users/{user.Address}";
-        if (user.Forwards.Length > 0)
-        {
-            await PutAsync($"{path}/forwarding", new { targets = user.Forwards, keepsCopy = user.KeepsCopy });
-        }
-
-        if (user.Script != ModelScript.None)
-        {
-            await PutAsync($"{path}/sieve/main", new { content = ScriptOf(user), activate = true });
-        }
-
-        if (user.IsOutOfOffice)
-        {
-            await PutAsync($"{path}/reply", new { subject = "Away", text = user.Text });
-        }
-
-        if (user.Grant is not null)
-        {
-            await PutAsync($"{path}/send-as/{user.Grant}");
-        }
-
-        if (user.Blocks is not null)
-        {
-            await node.CallAsync(
-                HttpMethod.Post, $"{path}/senders", new { action = "block", senders = (string[])[user.Blocks] });
-        }
-    }
-
-    private async Task SuspendAsync()
-    {
-        foreach (ModelUser user in host.Users.Where(user => user.WillBeSuspended))
-        {
-            await PutAsync($"users/{user.Address}/suspension", new { suspended = true });
-        }
-
-        foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.WillBeSuspended))
-        {
-            await node.CallAsync(HttpMethod.Patch, $"tenants/{tenant.Domain}", new { suspended = true });
-        }
-    }
-
-    private Task SendAsync(ModelMessage message)
-    {
-        _messages.Add(message);
-        return node.SendAsync(message);
     }
 
     private async Task SendToSrsAddressAsync()
     {
         List<SeenMail> sent = Sent();
         var rewritten =
-            from message in _messages.Where(message => !message.IsSecondRound)
+            from message in _result.Messages.Where(message => !message.IsSecondRound)
             from mail in sent.OrderBy(mail => mail.Sender, StringComparer.Ordinal)
             where mail.IsCopyOf(message) && mail.Sender!.StartsWith("SRS", StringComparison.Ordinal)
             select (Address: mail.Sender!, Owner: message.Sender);
         foreach ((string address, string owner) in rewritten.Take(1).ToArray())
         {
-            await SendAsync(ModelMessage.ToSrsAddress(host, _messages.Count, address, owner, isBounce: false));
-            await SendAsync(ModelMessage.ToSrsAddress(host, _messages.Count, address, owner, isBounce: true));
+            await SendAsync(ModelMessage.ToSrsAddress(host, _result.Messages.Count, address, owner, isBounce: false));
+            await SendAsync(ModelMessage.ToSrsAddress(host, _result.Messages.Count, address, owner, isBounce: true));
         }
     }
 
@@ -246,8 +210,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 
     private bool IsOurs(string address) => address.Contains($".s{host.Seed}.", StringComparison.Ordinal);
 
-    /// <summary>Waits until all that is left of this host's mail is held or deferred. A mail loop fails here.</summary>
-    private async Task<List<QueueEntry>> WaitForQueueAsync()
+    /// <summary>Waits until all that is left of this host's mail may stay queued. A mail loop fails here.</summary>
+    private async Task<List<QueueEntry>> WaitForQueueAsync(Predicate<QueueEntry> mayStay)
     {
         long start = Stopwatch.GetTimestamp();
         using PeriodicTimer polls = new(TimeSpan.FromMilliseconds(80));
@@ -256,7 +220,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             await polls.WaitForNextTickAsync(Cancelled);
             List<QueueEntry> ours = (await node.ListAsync<QueueEntry>("queue?"))
                 .FindAll(entry => IsOurs(entry.Recipient) || IsOurs(entry.Sender));
-            if (ours.TrueForAll(entry => entry.IsSettled))
+            if (ours.TrueForAll(mayStay))
             {
                 return ours;
             }
@@ -271,7 +235,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         }
     }
 
-    private async Task<List<SeenMail>> ReadMailboxesAsync(ModelTenant tenant)
+    private async Task ReadMailboxesAsync(ModelTenant tenant)
     {
         HttpContent export;
         await node.Exports.WaitAsync(Cancelled);
@@ -284,22 +248,28 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             node.Exports.Release();
         }
 
-        List<SeenMail> found = [];
         await using TarReader archive = new(await export.ReadAsStreamAsync(Cancelled));
         while (await archive.GetNextEntryAsync(cancellationToken: Cancelled) is { } entry)
         {
-            if (entry.DataStream is not null
-                && entry.Name.Split('/') is ["mail", var domain, var name, .. var folder, "cur" or "new", _])
+            if (entry.DataStream is null || entry.Name.Split('/') is not [var kind, var domain, var name, .. var path])
             {
-                using StreamReader reader = new(entry.DataStream, leaveOpen: true);
-                found.Add(new($"{name}@{domain}", null, await reader.ReadToEndAsync(Cancelled))
+                continue;
+            }
+
+            using StreamReader reader = new(entry.DataStream, leaveOpen: true);
+            string text = await reader.ReadToEndAsync(Cancelled);
+            if (kind == "mail" && path is [.. var folder, "cur" or "new", _])
+            {
+                Record(new($"{name}@{domain}", null, text)
                 {
                     IsInInbox = folder.Length == 0,
                     IsInSentFolder = folder is [".Sent"],
                 });
             }
+            else if (kind == "collections")
+            {
+                _result.Calendars.Add(new($"{name}@{domain}", text));
+            }
         }
-
-        return found;
     }
 }
