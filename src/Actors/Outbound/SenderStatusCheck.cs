@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -15,7 +16,7 @@ namespace MailCluster.Actors.Outbound;
 /// tenant is deferred, not dropped, so it is still sent if the change is undone before the message expires. The same
 /// holds for mail that was queued before its user's switch for sending or forwarding was turned off.
 /// </summary>
-internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwners owners)
+internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwners owners, IShareStore shares)
 {
     public const string SuspendedText = "The account that sends or forwards this message is suspended";
     public const string SwitchedOffText = "Sending or forwarding is turned off for the account";
@@ -139,13 +140,25 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
             ?? await OfPersonsAsync(route.Persons, route.Tenant, forwarding);
     }
 
-    /// <summary>Removing a contained person must not release the copies that the containment has stopped.</summary>
+    /// <summary>
+    /// A team's mail is still sent when its person leaves, but a removal releases nothing that was stopped. The
+    /// restrictions of an erased person are unknown, so those copies wait.
+    /// </summary>
     private async ValueTask<RemoteReply?> OfPersonsAsync(
         ImmutableArray<AccountId> ids, TenantId tenant, UserSwitches service)
     {
-        var persons = await owners.FindPersonsAsync(ids, tenant);
-        return persons.Present.Length < ids.Length ? Removed
-            : Acting.IsOff(persons.State, default, service) ? SwitchedOff : null;
+        var (state, present) = await owners.FindPersonsAsync(ids, tenant);
+        foreach (var id in ids.Except(present))
+        {
+            if (await shares.FindRestrictionsAsync(id, tenant) is not { } former)
+            {
+                return Removed;
+            }
+
+            state = state.With(former);
+        }
+
+        return Acting.IsOff(state, default, service) ? SwitchedOff : null;
     }
 
     /// <summary>Checks the user or tenant whose settings have caused a forward, an automatic reply or a DSN.</summary>

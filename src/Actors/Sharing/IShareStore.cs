@@ -73,6 +73,12 @@ internal interface IShareStore
     /// <param name="part">Null for all parts.</param>
     ValueTask<ImmutableArray<Grant>> ListGrantsAsync(MailboxId owner, SharedPart? part);
 
+    /// <summary>
+    /// Returns what restricts the scripts and replies that a person has set up in a tenant, also after the person's
+    /// removal. Nothing does after a move to another tenant. Returns null if the person has been erased.
+    /// </summary>
+    ValueTask<AccountState?> FindRestrictionsAsync(AccountId person, TenantId tenant);
+
     /// <summary>Changes the rights of a grantee. The grant is deleted if no right is left.</summary>
     /// <param name="identifier">As in <see cref="Grant.Identifier"/>, in any letter case.</param>
     ValueTask<GrantOutcome> ChangeAsync(

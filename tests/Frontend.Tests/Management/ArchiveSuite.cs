@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Archive;
 using MailCluster.Admin.Operations;
@@ -89,7 +90,8 @@ public abstract class ArchiveSuite(ManagedNode node)
         await ReceiveAsync($"x@far.{d}", $"ann@{d}");
 
         var row = Assert.Single(await QueuedAsync(d));
-        var gate = new SenderStatusCheck(node.Service<AccountDirectory>(), node.Service<MailboxOwners>());
+        var gate = new SenderStatusCheck(
+            node.Service<AccountDirectory>(), node.Service<MailboxOwners>(), node.Service<IShareStore>());
         Assert.Equal(new(ChargeKind.BudgetOrDelay, row.Remote!.Queue.Tenant, default), row.Remote.Clearance!.Charge);
         await node.OkAsync($"user suspend ann@{d}");
         Assert.Null(await gate.FindObstacleAsync(row));

@@ -2,6 +2,7 @@ using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailKit;
@@ -82,6 +83,7 @@ public abstract partial class SwitchSuite
         await node.OkAsync($"group add-member --tenant {d} desk bob@{d}");
         await node.OkAsync($"shared-mailbox add-member info@{d} $desk");
         await SaveAsync(d, "bob", "main", $$"""if true { redirect "crm@far.{{d}}"; } keep;""");
+        Assert.Equal("crm", await DeliverToTeamAsync(d, 1));
 
         foreach (var removal in (string[])
         [
@@ -92,8 +94,22 @@ public abstract partial class SwitchSuite
             Has($"\"main\" of info@{d} (to crm@far.{d})", await node.OkAsync(removal));
         }
 
-        Assert.Equal("crm", await DeliverToTeamAsync(d, 1));
+        Assert.Equal("crm crm", await DeliverToTeamAsync(d, 2));
         Assert.Equal(0, await CountStoppedAsync(d));
+        await node.OkAsync($"user contain info@{d} --remove-queued");
+    }
+
+    [Fact]
+    public async Task Removing_a_contained_member_does_not_release_what_his_filter_has_queued()
+    {
+        var d = await AddTeamAsync();
+        await SaveAsync(d, "bob", "main", $"""redirect "thief@far.{d}"; keep;""");
+        Assert.Equal("thief", await DeliverToTeamAsync(d, 1));
+
+        await node.OkAsync($"user contain bob@{d}");
+        await node.OkAsync($"user remove bob@{d} --yes");
+
+        Assert.Equal(1, await CountStoppedAsync(d));
         await node.OkAsync($"user contain info@{d} --remove-queued");
     }
 
@@ -198,7 +214,8 @@ public abstract partial class SwitchSuite
 
     private async Task<int> CountStoppedAsync(string d)
     {
-        var gate = new SenderStatusCheck(node.Service<AccountDirectory>(), node.Service<MailboxOwners>());
+        var gate = new SenderStatusCheck(
+            node.Service<AccountDirectory>(), node.Service<MailboxOwners>(), node.Service<IShareStore>());
         var obstacles = await Task.WhenAll((await QueuedAsync(d)).Select(row => gate.FindObstacleAsync(row).AsTask()));
         return obstacles.Count(obstacle => obstacle is not null);
     }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.AppPasswords;
 using MailCluster.Admin.Containment;
@@ -116,7 +117,8 @@ public abstract partial class SwitchSuite(ManagedNode node)
         var verifier = node.Service<PasswordVerifier>();
         Assert.True(
             await verifier.FindAccountAsync(new($"ann@{d}"), Cancelled) is SaslAnswer.Account { Identity: null });
-        var gate = new SenderStatusCheck(node.Service<AccountDirectory>(), node.Service<MailboxOwners>());
+        var gate = new SenderStatusCheck(
+            node.Service<AccountDirectory>(), node.Service<MailboxOwners>(), node.Service<IShareStore>());
         foreach (var row in await QueuedAsync(d))
         {
             Assert.Equal(row.Envelope.Sender == $"bob@{d}", await gate.FindObstacleAsync(row) is null);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Storage.Stores.Sharing;
@@ -24,6 +25,10 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     private const string Grants =
         $"SELECT s.kind, s.name, s.grantee, {ShareSql.Identifier}, s.rights FROM share s "
         + "JOIN account o ON o.id = s.mailbox WHERE s.mailbox = $1 ";
+
+    private const string Restrictions =
+        $"SELECT CAST(CASE WHEN abs(tenant) = $2 THEN {SetUpStore.Restrictions} ELSE 0 END AS bigint) "
+        + "FROM account WHERE id = $1";
 
     private const string SumOfRights =
         "SELECT CAST(sum(rights) AS bigint) FROM share WHERE mailbox = $1 AND kind = $2 AND name = $3";
@@ -69,6 +74,11 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
                 .ThenBy(static grant => grant.Identifier, StringComparer.Ordinal),
         ];
     }
+
+    public async ValueTask<AccountState?> FindRestrictionsAsync(AccountId person, TenantId tenant) =>
+        await engine.ReadAsync(
+            session => session.NumberAsync(Restrictions, person.Value, tenant.Value), CancellationToken.None)
+            .ConfigureAwait(false) is { } bits ? new AccountState(bits) : null;
 
     /// <summary>
     /// If a right may have been taken away, the notice names the owner's domain. That makes every node check the
