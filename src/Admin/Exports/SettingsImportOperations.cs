@@ -1,5 +1,8 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Switches;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;
@@ -8,7 +11,8 @@ namespace MailCluster.Admin.Exports;
 
 /// <summary>Applies one part of an export's settings to a tenant whose users have been imported.</summary>
 internal sealed class SettingsImportOperations(
-    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder)
+    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder,
+    ClusterUpgrade upgrade)
 {
     /// <summary>No part that <see cref="SettingsExport"/> writes has more.</summary>
     private const int RowsMax = 3000;
@@ -16,8 +20,8 @@ internal sealed class SettingsImportOperations(
     public async Task<Outcome<SettingsImportView>> ImportAsync(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
-        if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import))
-            is { } refusal)
+        if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import)
+            ?? SwitchOperations.RequireUpgrade(upgrade, SwitchedOffBy(import))) is { } refusal)
         {
             return refusal;
         }
@@ -61,4 +65,9 @@ internal sealed class SettingsImportOperations(
     /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
     private static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
         ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot import with --trust."));
+
+    private static UserSwitches SwitchedOffBy(SettingsImport import) => import.Entries
+        .SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows)
+        .Aggregate(UserSwitches.None, static (all, row) =>
+            Enum.TryParse<UserSwitches>(row.GetValueOrDefault("switches_off"), out var off) ? all | off : all);
 }

@@ -40,13 +40,17 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
                 await store.ChangeAsync(tenant.Id, null, old => Apply(old, own, audit), cancel), "tenant", name);
         });
 
+    /// <summary>Returns null if all nodes know the switches.</summary>
+    public static Refusal? RequireUpgrade(ClusterUpgrade cluster, UserSwitches switches) =>
+        cluster.IsPast07 || (switches & ~UserSwitches.Services) == 0 ? null : Refusal.Conflict(
+            "The cluster is being upgraded",
+            "Older nodes would ignore the switches sharing and visible. Upgrade all nodes.");
+
     private Refusal? Check(SwitchChange change)
     {
-        if (!upgrade.IsPast07 && (BitsOf([.. change.On ?? [], .. change.Off ?? []]) & ~UserSwitches.Services) != 0)
+        if (RequireUpgrade(upgrade, BitsOf([.. change.On ?? [], .. change.Off ?? []])) is { } refusal)
         {
-            return Refusal.Conflict(
-                "The cluster is being upgraded",
-                "Older nodes would ignore the switches sharing and visible. Upgrade all nodes.");
+            return refusal;
         }
 
         var (names, known) = (change.Names(), NamedSwitch.All.Select(static one => one.Name).ToList());

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Cluster;
+using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Shares;
 using MailCluster.Admin.Switches;
@@ -6,6 +7,7 @@ using MailCluster.Frontend.Tests.Dav;
 using MailCluster.Frontend.Tests.Feedback;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Transfers;
 using MailKit;
 using MailKit.Net.Imap;
 using Microsoft.Extensions.DependencyInjection;
@@ -156,6 +158,12 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
         Assert.NotNull(await switches.SetTenantAsync(Caller.Host, d, new(Off: ["sharing"]), Cancelled));
         Assert.NotNull(await switches.SetUserAsync(Caller.Host, $"ann@{d}", new(Off: ["visible"]), Cancelled));
         Assert.Null(await switches.SetTenantAsync(Caller.Host, d, new(Off: ["pop3"], Default: ["sharing"]), Cancelled));
+
+        var imports = ActivatorUtilities.CreateInstance<SettingsImportOperations>(
+            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
+        var entry = new SettingsEntry(new SavedSettings { ["tenant"] = [new() { ["switches_off"] = "130" }] });
+        var imported = await imports.ImportAsync(Caller.Host, d, new SettingsImport([entry], [d]), Cancelled);
+        Assert.Equal("The cluster is being upgraded", imported.Refusal?.Title);
     }
 
     private static string BookOf(DavClient user) => $"/dav/addressbooks/{user.Address}/tenant~directory/";
