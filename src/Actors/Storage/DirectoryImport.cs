@@ -31,7 +31,11 @@ public sealed record DirectoryImport(
 /// <param name="Id">Is the same in all requests and runs for one export.</param>
 /// <param name="WithRights">The operator also wants the rights that may have been withdrawn since the export.</param>
 /// <param name="IsMove">The users still work at the server that has made the export.</param>
-internal sealed record ImportedExport(string Id, bool WithRights, bool IsMove);
+internal sealed record ImportedExport(string Id, bool WithRights, bool IsMove)
+{
+    /// <summary>A request of a 0.7.0 client names no export, and gets all the values that it sends.</summary>
+    public static readonly ImportedExport Unnamed = new("", WithRights: true, IsMove: false);
+}
 
 /// <param name="Line">The line number in the import file. Several users may share a line.</param>
 /// <param name="Keys">The SCRAM credentials. If both these and the hash are null, the user cannot log in.</param>

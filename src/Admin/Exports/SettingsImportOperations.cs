@@ -1,5 +1,6 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Switches;
 using MailCluster.Shared.Accounts;
@@ -34,7 +35,7 @@ internal sealed class SettingsImportOperations(
 
         var target = new ImportTarget(
             tenant?.Id ?? new(SettingsOwner.Absent), tenant?.Name ?? name, import.Domains,
-            new(import.Export ?? "", import.WithRights, import.Moving));
+            import.Export is null ? ImportedExport.Unnamed : new(import.Export, import.WithRights, import.Moving));
         var authority = import.Trust ? Authority.Trusted : caller.IsHost ? Authority.Host : Authority.Tenant;
         using var audit = caller.Audit("settings.import", target.Id, target.Name).Set("trust", null, import.Trust)
             .Set("withRights", false, import.WithRights);

@@ -130,8 +130,8 @@ internal sealed class ImportGate(ISqlSession session, ImportLedger ledger, Impor
         var isDue = (table.Import == ImportScope.Group || await IsNewAsync(owner).ConfigureAwait(false))
             && (IsRight(table) ? await AllowsRightAsync(owner, item).ConfigureAwait(false)
                 : !await ledger.HasAsync(KeyOf(owner), item).ConfigureAwait(false));
-        return !isDue && table.Import == ImportScope.MailboxKind
-            ? "the account exists, so change it with \"shared-mailbox convert\" or \"shared-mailbox set\""
+        return !isDue && table.Import == ImportScope.MailboxKind && export != ImportedExport.Unnamed
+            ? "the account exists, so use \"shared-mailbox convert\" or \"shared-mailbox set\", and repeat the import"
             : !isDue && !export.WithRights ? Withdrawn
             : hasOtherDomains && !export.WithRights && table.CoversTenant?.Invoke(row) == true
                 ? "it would include the users of the tenant's other domains, so set it again or use --with-rights"

@@ -1,3 +1,4 @@
+using System.Text;
 using MailCluster.Storage.Declarations;
 using Xunit;
 
@@ -78,6 +79,27 @@ public abstract class ImportRightsSuite(ManagedNode node)
         await node.OkAsync("import export --trust", path);
 
         Assert.Equal(whole, await FullTenant.DescribeAsync(node, d));
+    }
+
+    [Fact]
+    public async Task A_request_that_names_no_export_imports_rights_and_shared_mailboxes_as_in_0_7_0()
+    {
+        var (d, path) = (await node.AddTenantAsync(), node.NewPath());
+        await node.OkAsync($"shared-mailbox add info@{d}");
+        await node.OkAsync($"group add Team bob@{d} --tenant {d}");
+        await node.OkAsync($"share add ann@{d} $Team --folder INBOX");
+        await node.OkAsync($"export tenant {d}", path);
+        await ClearAsync(d);
+        var entries = await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles($"{path}/settings")), Cancelled);
+        using var client = node.Running.Client();
+        using var body = new StringContent(
+            $$"""{"entries":{{entries}},"domains":["{{d}}"],"trust":true}""", Encoding.UTF8, "application/json");
+
+        using var response = await client.PostAsync($"/admin/v1/tenants/{d}/settings/import", body, Cancelled);
+
+        response.EnsureSuccessStatusCode();
+        var rows = string.Join('\n', await FullTenant.DescribeAsync(node, d));
+        Has(rows, $"ann@{d} share", $"bob@{d} group_member", "is_shared=1");
     }
 
     [Fact]
