@@ -21,7 +21,8 @@ internal sealed class SharedSenderInspector(RecipientRoutes routes, SubmissionPo
             if (Ascii.EqualsIgnoreCase(HeaderSection.NameOf(head), "From"u8))
             {
                 var value = head[..length].TrimEnd("> \t\r\n"u8);
-                return !Ascii.EqualsIgnoreCase(value[(value.LastIndexOfAny("<: "u8) + 1)..], user.Address);
+                return value.Count((byte)'@') > 1
+                    || !Ascii.EqualsIgnoreCase(value[(value.LastIndexOfAny("<: "u8) + 1)..], user.Address);
             }
         }
 

@@ -125,7 +125,8 @@ public abstract partial class SwitchSuite
         await node.OkAsync($"user switches {info} --sending off");
 
         Assert.Equal(1, await CountStoppedAsync(d));
-        foreach (var (client, from, sender) in new[] { (both, bob, bob), (own, bob, info), (own, info, bob) })
+        foreach (var (client, from, sender)
+            in new[] { (both, bob, bob), (own, bob, info), (own, info, bob), (own, $"{info}, {bob}", bob) })
         {
             var refusal = await Assert.ThrowsAsync<SmtpCommandException>(() => SendAsync(client, from, ann, sender));
             Has("Sending is turned off", refusal.Message);

@@ -147,7 +147,7 @@ public abstract partial class SwitchSuite(ManagedNode node)
     private static async Task SendAsync(SmtpClient client, string from, string to, string? sender = null)
     {
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
-        message.From.Add(MailboxAddress.Parse(from));
+        message.From.AddRange(InternetAddressList.Parse(from));
         message.To.Add(MailboxAddress.Parse(to));
         await client.SendAsync(message, MailboxAddress.Parse(sender ?? from), message.To.Mailboxes, Cancelled);
     }
