@@ -15,8 +15,11 @@ public sealed class MailModelTests
     private const int SeedsPerNode = 2500;
     private const int SeedsAtOnce = 12;
 
-    /// <summary>In these rare seeds, a colleague redirects another tenant's mail to a user who blocks it.</summary>
-    private static readonly int[] s_rareSeeds = [4583, 4727, 4736, 8775];
+    /// <summary>
+    /// In the first of these rare seeds, a failed forward is kept for two recipients, and a script discards for one.
+    /// In the others, a colleague redirects another tenant's mail to a user who blocks it.
+    /// </summary>
+    private static readonly int[] s_rareSeeds = [303, 4583, 4727, 4736, 8775];
 
     private readonly ConcurrentQueue<(ModelHost Host, Violation Violation)> _violations = [];
     private readonly ConcurrentDictionary<string, int> _counts = [];

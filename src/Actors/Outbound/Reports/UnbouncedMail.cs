@@ -112,7 +112,14 @@ internal sealed class UnbouncedMail(
     private static SpoolRow ForMailbox(SpoolRow row, AccountRecord user, string recipient) => row with
     {
         Mailbox = user.Id.Mailbox,
-        Envelope = row.Envelope with { Recipient = recipient, Others = null },
+        Envelope = row.Envelope with
+        {
+            Recipient = recipient,
+
+            // A script may discard an alias's mail, so it must also run for the user's own address if that was named.
+            Others = MailPlanner.OthersOf(
+                (row.Envelope.Others ?? []).Where(other => other.Address == user.Address).Prepend(new(recipient))),
+        },
         Traits = row.Traits & ~MessageTraits.LoopChecked,
         NextAttempt = DateTimeOffset.UnixEpoch,
         LastError = null,
