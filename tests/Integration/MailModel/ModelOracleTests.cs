@@ -79,6 +79,15 @@ public sealed class ModelOracleTests
         AssertBreaks("I14: a failed copy is bounced", _result.Sent.Clear);
     }
 
+    [Fact]
+    public void A_second_bounce_is_reported()
+    {
+        Ann.Script = ModelScript.Reject;
+        _result.Sent.Add(new(Outsider, "", Bounce(Accept(Ann.Address), Ann.Text)));
+
+        AssertBreaks("I14: only a failed copy is bounced, and once", () => _result.Sent.Add(_result.Sent[0]));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

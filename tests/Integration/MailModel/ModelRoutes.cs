@@ -19,10 +19,13 @@ internal sealed record Destination(string Address, ImmutableList<ModelTenant> Fo
     /// <summary>The user whose sender list applies to this copy, and whose Junk folder takes it.</summary>
     public ModelUser? Keeper => Mailbox ?? LastUser;
 
-    /// <summary>A script's redirect is part of the way here.</summary>
-    public bool IsRedirected { get; init; }
+    /// <summary>The number of scripts that redirect the message on the way here.</summary>
+    public int Redirects { get; init; }
 
-    public override string ToString() => string.Join(" -> ", Via.Select(user => user.Address).Append(Address));
+    public bool IsRedirected => Redirects > 0;
+
+    public override string ToString() =>
+        $"{string.Join(" -> ", Via.Select(user => user.Address).Append(Address))} ({Redirects} redirects)";
 }
 
 /// <summary>Routing and ownership as the manual describes them. It uses none of the product's code.</summary>
@@ -55,8 +58,8 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
 
     /// <summary>Follows one redirect of a script in the mailbox.</summary>
     public IEnumerable<Destination> Redirect(Destination from, string target) =>
-        Expand(target, from.Forwarders.Add(from.Mailbox!.Tenant), owner: null)
-            .Select(next => next with { IsRedirected = true, Via = [.. from.Via, from.Mailbox, .. next.Via] });
+        Expand(target, from.Forwarders.Add(from.Mailbox!.Tenant), owner: null).Select(
+            next => next with { Redirects = from.Redirects + 1, Via = [.. from.Via, from.Mailbox, .. next.Via] });
 
     /// <summary>Forwarding and the aliases of other tenants neither give nor take the right to an address.</summary>
     /// <param name="asMember">False if the user's shared mailbox is suspended.</param>

@@ -187,7 +187,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             invitation.Id = trace.Find(entry => entry is { Event: "waiting", Reason: { } reason }
                 && entry.Sender == invitation.Sender && _result.Messages.TrueForAll(other => other.Id != entry.Message)
                 && (reason.Contains("calendar", StringComparison.Ordinal)
-                    || reason.Contains("held", StringComparison.Ordinal)))?.Message ?? "";
+                    || (reason.Contains("held", StringComparison.Ordinal)
+                        && entry.Recipient == invitation.Recipients[0])))?.Message ?? "";
         }
     }
 

@@ -4,6 +4,8 @@ namespace MailCluster.Integration.MailModel;
 internal sealed class OutcomeRules(ModelHost host, ModelResult result, ModelMessage message)
     : MessageRules(host, result, message)
 {
+    private const string Loop = "forwarding loop";
+
     protected override void Apply()
     {
         foreach (string to in Accepted)
@@ -50,7 +52,7 @@ internal sealed class OutcomeRules(ModelHost host, ModelResult result, ModelMess
             if (!CopiesAt(way.Address).Any(mail => mail.Sender is not null))
             {
                 Require(MayFail(way), "I14: a remote copy is sent", way);
-                CheckFailure(to, way, Message.ForgesDeliveredTo ? "" : "User unknown");
+                CheckFailure(to, way, way.Address == Host.UnknownAddress ? ["User unknown", Loop] : [Loop]);
             }
 
             return;
@@ -94,9 +96,9 @@ internal sealed class OutcomeRules(ModelHost host, ModelResult result, ModelMess
         || (Message.User is not null && !(IsProved(Message.Sender) && IsProved(Message.From))
             && targets.SelectMany(TenantsOn).Any(other => other != from.Mailbox!.Tenant));
 
-    private void CheckFailure(string to, Destination way, string reason)
+    private void CheckFailure(string to, Destination way, params string[] reasons)
     {
-        if (Seen.Any(mail => mail.IsBounce && mail.Mentions(reason)))
+        if (Seen.Any(mail => mail.IsBounce && reasons.Any(mail.Mentions)))
         {
             return;
         }
@@ -114,7 +116,7 @@ internal sealed class OutcomeRules(ModelHost host, ModelResult result, ModelMess
         Require(
             Routes.Reach(Message.Sender).All(back => IsCutOff(back) || Discards(back.Keeper, Message.Sender)
                 || back.Mailbox is { Script: ModelScript.Reject or ModelScript.Redirect }
-                || (back.Keeper is null && back.Address == Host.UnknownAddress)),
+                || (back.Keeper is not { KeepsCopy: false } && back.Address == Host.UnknownAddress)),
             "I14: a failed copy is bounced", way);
     }
 

@@ -12,6 +12,15 @@ internal sealed class PlacementRules(ModelHost host, ModelResult result, ModelMe
             CheckCopies(copies.Key, [.. copies]);
         }
 
+        int failures = Reach.Count(way => MayFail(way) || (way.Keeper is { Script: ModelScript.Reject } user
+            && (way.Mailbox == user || IsReleased(user.Address))));
+        foreach ((string to, int bounces) in Seen.Where(mail => mail.IsBounce).CountBy(mail => mail.Recipient))
+        {
+            int ways = Back.Where(way => way.Address == to || way.Keeper?.Address == to)
+                .DistinctBy(way => way.ToString()).Count();
+            Require(bounces <= failures * Math.Max(1, ways), "I14: only a failed copy is bounced, and once", to);
+        }
+
         foreach (SeenMail mail in Seen.Where(mail => mail.IsLate))
         {
             IEnumerable<Destination> ways = mail.IsCopyOf(Message)
