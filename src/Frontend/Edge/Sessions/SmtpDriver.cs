@@ -261,13 +261,14 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
             Client, transaction, body, body.Headers.HasCalendarPart && services.Smtp.Options.Dav.Enabled, session.Tls,
             session.Mechanism, _span?.Context ?? default);
         var inspection = services.Smtp.Intake.Inspectors.InspectAsync(mail);
-        if (inspection.IsCompletedSuccessfully && inspection.Result is var ready)
+        var (ready, running) = inspection.IsCompletedSuccessfully ? (inspection.Result, null)
+            : (default(InspectionOutcome), inspection.AsTask());
+        if (running is null)
         {
             Commit(mail, ready);
             return;
         }
 
-        var running = inspection.AsTask();
         turns.AskForCommit<InspectionOutcome>(_ => new(running), outcome => Commit(mail, outcome));
     }
 
