@@ -154,7 +154,7 @@ internal sealed class Clients(World world)
         var body = ((IBodyStore)connection.Parts.Store).NextId();
         var text = Encoding.ASCII.GetBytes(MailLedger.TextOf(body));
         var message = new AcceptedMessage(body, text, text.Length, 0, (uint)text.Length, Envelope(to));
-        world.Mail.Sending(body, world.Features.CopiesOf(to));
+        world.Mail.Sending(body, world.Features.CopiesOf(to), hasText: true);
         AcceptVerdict? verdict = null;
         try
         {

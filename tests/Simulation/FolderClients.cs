@@ -78,7 +78,13 @@ internal sealed class FolderClients(World world)
     {
         try
         {
-            session.Seen = (await session.Folder.RefreshAsync(default))!.View!.HighestModSeq;
+            // Unlike a real session, this client does not wait for its previous read, which may finish after this one.
+            var read = ++session.ReadsStarted;
+            var view = (await session.Folder.RefreshAsync(default))!.View!;
+            if (read > session.SeenByRead)
+            {
+                (session.Seen, session.SeenByRead) = (view.HighestModSeq, read);
+            }
         }
         catch (StoreUnavailableException)
         {
@@ -155,7 +161,7 @@ internal sealed class FolderClients(World world)
     {
         var body = new BodyId(world.Database.NextId());
         var copy = new MailboxChange.Put(FolderId.Inbox, [new PutMessage(body, 100, 103, default, 0, default, [])]);
-        world.Mail.Sending(body, [session.Mailbox]);
+        world.Mail.Sending(body, [session.Mailbox], hasText: false);
         try
         {
             var changed = await session.Process.CallAsync(
@@ -201,5 +207,9 @@ internal sealed class FolderClients(World world)
 
         /// <summary>The highest MODSEQ that an idling client has received.</summary>
         public ModSeq Seen { get; set; }
+
+        public int ReadsStarted { get; set; }
+
+        public int SeenByRead { get; set; }
     }
 }

@@ -45,7 +45,9 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, MailRows rows, 
 
     public void Add(MailboxId mailbox) => _boxes.Add(mailbox.Value, new Box());
 
-    public void Sending(BodyId body, ImmutableArray<MailboxId> to) => _messages.Add(body.Value, new Message(to));
+    /// <param name="hasText">False for a copy by IMAP, whose body the simulation does not store.</param>
+    public void Sending(BodyId body, ImmutableArray<MailboxId> to, bool hasText) =>
+        _messages.Add(body.Value, new Message(to, hasText));
 
     /// <param name="verdict">The reply, or null if the connection broke before it arrived.</param>
     public void Answered(BodyId body, AcceptVerdict? verdict)
@@ -268,8 +270,10 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, MailRows rows, 
                 "I2", $"Message {insert.Body.Value} is in mailbox {insert.Mailbox.Value} twice.");
         }
 
-        if (!isMoved && rows.TextOf(insert.Body) is { } text)
+        if (!isMoved && message.HasText)
         {
+            var text = rows.TextOf(insert.Body)
+                ?? throw new InvariantBrokenException("I1", $"Message {insert.Body.Value} has no stored body.");
             features.Check(insert, text, isFromSpool);
         }
 
@@ -329,8 +333,10 @@ internal sealed class MailLedger(Func<ShardId, ShardRow> shards, MailRows rows, 
         }
     }
 
-    private sealed class Message(ImmutableArray<MailboxId> to)
+    private sealed class Message(ImmutableArray<MailboxId> to, bool hasText)
     {
+        public bool HasText => hasText;
+
         public ImmutableArray<MailboxId> To => to;
 
         /// <summary>The message's number in each mailbox, including mailboxes that it was removed from.</summary>
