@@ -38,7 +38,7 @@ internal sealed class SettingsImportOperations(
             import.Export is null ? ImportedExport.Unnamed : new(import.Export, import.WithRights, import.Moving));
         var authority = import.Trust ? Authority.Trusted : caller.IsHost ? Authority.Host : Authority.Tenant;
         using var audit = caller.Audit("settings.import", target.Id, target.Name).Set("trust", null, import.Trust)
-            .Set("withRights", false, import.WithRights);
+            .Set("withRights", false, target.Export.WithRights);
         var notes = await store.ImportAsync(
             target, import.Entries, new(authority, import.DryRun, secrets, SettingChecks.FindProblem),
             all => audit.Set(
