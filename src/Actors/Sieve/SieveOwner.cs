@@ -10,7 +10,7 @@ internal readonly record struct SieveOwner(SieveLevel Level, long Id)
 {
     public static readonly SieveOwner Host = new(SieveLevel.Host, 0);
 
-    /// <summary>Who is recorded with the scripts that a change saves, activates or renames.</summary>
+    /// <summary>The person to record with the scripts that a change saves, activates or renames.</summary>
     public Acting By { get; private init; }
 
     public static SieveOwner Of(Acting acting) => new(SieveLevel.User, acting.Mailbox.Value) { By = acting };

@@ -244,10 +244,10 @@ internal sealed class GroupOperations(
 
         var members = (await store.ListMembersAsync(group.Id, cancellationToken))
             .Select(static member => member.Id).ToHashSet();
-        if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } stranger)
+        if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } nonMember)
         {
             return new Refusal(
-                RefusalKind.NotFound, "No such member", $"{stranger.Address} is not a member of {group.Name}.");
+                RefusalKind.NotFound, "No such member", $"{nonMember.Address} is not a member of {group.Name}.");
         }
 
         return new GroupEdit

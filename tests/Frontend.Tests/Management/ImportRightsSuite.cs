@@ -18,7 +18,7 @@ public abstract class ImportRightsSuite(ManagedNode node)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Of_all_declared_values_only_harmless_ones_return_to_a_tenant_in_use(bool wasImported)
+    public async Task An_import_into_a_tenant_in_use_restores_deleted_rights_only_on_request(bool wasImported)
     {
         var (d, import) = await ExportFullTenantAsync();
         if (wasImported)
