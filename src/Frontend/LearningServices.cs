@@ -14,14 +14,18 @@ internal static class LearningServices
     {
         services.AddSingleton(options).AddSingleton<LearningMetrics>();
         services.AddSingleton<LessonStore>().AddSingleton<JunkModelStore>().AddSingleton<CorrespondentStore>();
-        services.AddSingleton(provider => new JunkClassifier(
-            options, provider.GetRequiredService<JunkModelStore>(), provider.GetRequiredService<IBodyStore>(),
-            provider.GetRequiredService<BindingInspectors>().ResultsName));
+        services.AddSingleton<KeptMailStore>().AddSingleton<SenderVerdictStore>().AddSingleton<FilingStore>();
+        services.AddSingleton<MailboxProtocolStore>().AddSingleton<MailboxProtocols>().AddSingleton<UnseenJunk>();
+        services.AddSingleton(static provider => new ProfileReader(
+            provider.GetRequiredService<IBodyStore>(), provider.GetRequiredService<BindingInspectors>().ResultsName));
+        services.AddSingleton<JunkClassifier>().AddSingleton<SenderVerdicts>().AddSingleton<KeptMailJobs>();
         services.AddSingleton<ClassifierInspector>().AddSingleton<Correspondents>().AddSingleton<LessonJobs>();
         if (options.Learns || options.TrustsCorrespondents)
         {
             services.AddJobs<JunkClassifier>(static classifier => classifier.CreateJobs());
             services.AddJobs<LessonJobs>(static lessons => lessons.CreateJobs());
+            services.AddJobs<KeptMailJobs>(static kept => kept.CreateJobs());
+            services.AddJobs<MailboxProtocols>(static protocols => protocols.CreateJobs());
             services.AddJobs<Correspondents>(static correspondents => correspondents.CreateJobs());
         }
     }

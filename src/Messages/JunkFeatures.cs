@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit;
 
@@ -33,7 +34,9 @@ internal sealed partial class JunkFeatures
         ["In-Reply-To", "References", "List-Unsubscribe", "Reply-To", "Cc", "To", "Message-ID", "Date"];
 
     private readonly HashSet<uint> _hashes = [];
+    private readonly LanguageGuess _language = new();
     private readonly long _seed;
+    private bool _hasHtml;
 
     private JunkFeatures(long seed) => _seed = seed;
 
@@ -55,8 +58,8 @@ internal sealed partial class JunkFeatures
 
     /// <param name="beginning">The first <see cref="OctetsMax"/> bytes of the message.</param>
     /// <param name="resultsName">Our name in Authentication-Results fields.</param>
-    /// <returns>Distinct hashes in ascending order.</returns>
-    public static async ValueTask<uint[]> ReadAsync(
+    /// <returns>Distinct hashes in ascending order, and the style of the text.</returns>
+    public static async ValueTask<(uint[] Features, TextStyle Style)> ReadAsync(
         IBodyStore bodies, ReadOnlyMemory<byte> beginning, long seed, string resultsName)
     {
         var (features, length) = (new JunkFeatures(seed), (uint)beginning.Length);
@@ -74,7 +77,7 @@ internal sealed partial class JunkFeatures
             features.Add(Kind.PartType, "malformed");
         }
 
-        return [.. features._hashes.Order()];
+        return ([.. features._hashes.Order()], new(features._language.Language, features._hasHtml));
     }
 
     [GeneratedRegex("https?://([A-Za-z0-9._-]{1,253})")]
@@ -117,6 +120,7 @@ internal sealed partial class JunkFeatures
             var header = tree.HeaderOf(part);
             Add(Kind.PartType, $"{header.Type}/{header.Subtype}");
             Add(Kind.Charset, PartHeader.Find(header.Parameters, "charset"));
+            _hasHtml |= header.Is("text", "html");
             if (tree.IsText(part) && room > 0)
             {
                 var text = await tree.ReadTextAsync(part, (int)room).ConfigureAwait(false);
@@ -162,6 +166,12 @@ internal sealed partial class JunkFeatures
 
     private void Add(Kind kind, ReadOnlySpan<char> text)
     {
+        // The first field is the subject.
+        if (kind is Kind.Word or Kind.Field)
+        {
+            _language.Add(text);
+        }
+
         if (_hashes.Count < FeaturesMax)
         {
             Span<char> lower = stackalloc char[Math.Min(text.Length, 256)];

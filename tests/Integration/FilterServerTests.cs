@@ -103,7 +103,7 @@ public sealed class FilterServerTests : IDisposable
         using ImapClient client = new();
         await client.ConnectAsync(_network!.AddressOf(1), node.Endpoint("imap").Port, SecureSocketOptions.None, cancel);
         await client.AuthenticateAsync(Node.User(1), Node.Password(1), cancel);
-        IMailFolder archive = (await client.GetFolder(client.PersonalNamespaces[0]).CreateAsync("Kept", true, cancel))!;
+        IMailFolder archive = client.GetFolder(SpecialFolder.Archive)!;
         IMailFolder junk = client.GetFolder(SpecialFolder.Junk)!;
         await client.Inbox.OpenAsync(FolderAccess.ReadWrite, cancel);
         foreach ((string text, IMailFolder folder) in new[] { (Minutes, archive), (Offer, junk) })

@@ -14,6 +14,9 @@ internal sealed record JunkOptions
     /// <summary>The time during which a user can undo a move before it is learned.</summary>
     public TimeSpan LessonDelay { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>A message that has been read is wanted if it is still in the inbox after this time.</summary>
+    public TimeSpan WantedAfter { get; init; } = TimeSpan.FromDays(3);
+
     public bool TrustsCorrespondents { get; init; }
 
     /// <summary>The URL of rspamd's controller, which receives the lessons.</summary>

@@ -7,6 +7,7 @@ internal sealed class LearningMetrics
 {
     private readonly Counter<long> _lessons;
     private readonly Counter<long> _verdicts;
+    private readonly Counter<long> _rescues;
 
     public LearningMetrics(IMeterFactory meters)
     {
@@ -19,7 +20,12 @@ internal sealed class LearningMetrics
             "mailcluster.junk.verdicts", "{message}",
             "Messages that the classifier judged, by result. \"correspondent\" counts junk that was delivered because "
             + "the recipient knows the sender.").WithSeries(("result", ["junk", "wanted", "correspondent"]));
+        _rescues = meter.CreateCounter<long>(
+            "mailcluster.junk.rescues", "{message}", "Messages that the classifier filed and a user then rescued.");
+        _rescues.Add(0);
     }
+
+    public void Rescued() => _rescues.Add(1);
 
     public void Taught(string filter) => _lessons.Add(1, new KeyValuePair<string, object?>("filter", filter));
 

@@ -138,6 +138,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         {
             Operations = decision.Operations.Add(new StoreOperation.RecordLessons(state.Mailbox, change.Lesson, now)
             {
+                Withdraws = change is MailboxChange.SetFlags { Lesson: LessonKind.NotJunk },
                 Numbers = change is MailboxChange.SetFlags set ? set.Numbers
                     : [.. decision.Operations.OfType<StoreOperation.InsertMessage>().Select(static one => one.Number)],
             }),

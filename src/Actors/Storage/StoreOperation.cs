@@ -287,6 +287,9 @@ public abstract record StoreOperation
 
         /// <summary>Set instead of <see cref="Numbers"/> for a message that is still in the spool.</summary>
         public SpoolId? Spooled { get; init; }
+
+        /// <summary>Deletes the junk lessons of the messages, and adds none.</summary>
+        public bool Withdraws { get; init; }
     }
 
     /// <summary>Queues an event for each webhook that subscribes to it.</summary>

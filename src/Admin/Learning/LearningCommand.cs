@@ -27,6 +27,11 @@ internal static class LearningCommand
             : Invariant($"The classifier is {view.Classifier}. It has learned {view.JunkLessons} junk and ")
                 + Invariant($"{view.WantedLessons} wanted messages, and needs {view.MinLessons} of each. ")
                 + Invariant($"Lessons waiting: {view.WaitingLessons}"));
+        if (view.Rescues is { } rescues)
+        {
+            terminal.Line(rescues.Describe());
+        }
+
         terminal.Line(view.WaitingForRspamd is { } waiting ? Invariant($"Lessons waiting for rspamd: {waiting}")
             : "No lessons go to rspamd (Junk.Rspamd).");
         terminal.Line(view.KnownCorrespondents ? "Mail from known correspondents is not junk."
@@ -48,16 +53,17 @@ internal static class LearningCommand
         command.SetExamples("junk learning 'Example Ltd' off");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
-            var type = LearningJson.Default.LearningSetting;
+            var type = LearningJson.Default.TenantLearningView;
             var path = $"tenants/{AdminClient.Escape(arguments.GetRequiredValue(tenant))}/junk-learning";
             if (arguments.GetValue(state) is { } wanted)
             {
-                await client.SendAsync(HttpMethod.Put, path, new LearningSetting(wanted == "on"), type, cancel);
+                var setting = new LearningSetting(wanted == "on");
+                await client.SendAsync(HttpMethod.Put, path, setting, LearningJson.Default.LearningSetting, cancel);
             }
 
             var view = await client.GetAsync(path, type, cancel);
             json.PrintOr(arguments, view, type, () => terminal.Line(view.Enabled
-                ? "The tenant takes part in junk learning."
+                ? $"The tenant takes part in junk learning. {view.Rescues?.Describe()}".TrimEnd()
                 : "The tenant's users teach no filter, and the classifier does not judge their mail."));
         });
     }

@@ -8,8 +8,17 @@ namespace MailCluster.Admin.Learning;
 /// <summary>Shows what the junk filters have learned, and lets a tenant opt out.</summary>
 internal sealed class LearningOperations(
     CallerDirectory lookup, JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier,
-    TimeProvider time)
+    FilingStore filings, TimeProvider time)
 {
+    /// <summary>The doctor command calls this too, without a node.</summary>
+    public static async Task<RescueView> ReadRescuesAsync(
+        FilingStore filings, JunkOptions options, CancellationToken cancellationToken)
+    {
+        var rates = await filings.ReadRatesAsync(options.Threshold, cancellationToken);
+        var raised = await filings.ListNamesAsync(rates.RaisedTenants.Take(RescueView.TenantsMax), cancellationToken);
+        return new(rates.Total.Filed, rates.Total.Rescued, rates.HostThreshold, options.Threshold, raised);
+    }
+
     public async Task<Outcome<LearningView>> ShowAsync(Caller caller, CancellationToken cancellationToken)
     {
         if (caller.Require(Permission.ReadHost) is { } denied)
@@ -18,7 +27,7 @@ internal sealed class LearningOperations(
         }
 
         var counts = await lessons.CountAsync(time.GetUtcNow(), cancellationToken);
-        var state = !options.Classifies ? "off" : classifier.Model?.Audience.Value switch
+        var state = !options.Classifies ? "off" : classifier.Loaded?.Model?.Audience.Value switch
         {
             null => "learning",
             0 => "active for everybody",
@@ -27,12 +36,18 @@ internal sealed class LearningOperations(
         };
         return new LearningView(
             state, counts.Junk, counts.Wanted, options.LessonsMin, options.Classifies ? counts.Waiting : 0,
-            options.RspamdUrl is null ? null : counts.Unsent, options.TrustsCorrespondents);
+            options.RspamdUrl is null ? null : counts.Unsent, options.TrustsCorrespondents,
+            options.Classifies ? await ReadRescuesAsync(filings, options, cancellationToken) : null);
     }
 
-    public Task<Outcome<LearningSetting>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<LearningSetting>(
-            async tenant => new LearningSetting(!await models.OptedOut.ContainsAsync(tenant.Id.Value)));
+    public Task<Outcome<TenantLearningView>> FindAsync(
+        Caller caller, string name, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<TenantLearningView>(
+            async tenant => new TenantLearningView(
+                !await models.OptedOut.ContainsAsync(tenant.Id.Value),
+                classifier.Loaded is { Rates: var rates } && await filings.ReadAsync(tenant.Id, cancellationToken)
+                    is var own ? new(own.Filed, own.Rescued, rates.ThresholdOf(tenant.Id), options.Threshold, [])
+                    : null));
 
     public Task<Refusal?> SetAsync(Caller caller, string name, bool isOn, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>

@@ -1,6 +1,5 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Actors.Storage;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;
 using MailCluster.Remote.Rspamd;
@@ -12,8 +11,8 @@ namespace MailCluster.Admin.Learning;
 
 /// <summary>Passes the queued lessons to the classifier and to rspamd. Neither waits for the other.</summary>
 internal sealed class LessonJobs(
-    JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier, IBodyStore bodies,
-    LearningMetrics metrics, TimeProvider time) : IDisposable
+    JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier, ProfileReader profiles,
+    FilingStore filings, LearningMetrics metrics, TimeProvider time) : IDisposable
 {
     private const int BatchLessons = 50;
 
@@ -33,7 +32,7 @@ internal sealed class LessonJobs(
         if (options.Learns)
         {
             yield return new("junk-lesson-limit", JobScope.Cluster, TimeSpan.FromMinutes(1), async (_, stop) =>
-                JobStep.MoreIf(await lessons.TrimAsync(stop)));
+                JobStep.MoreIf(await lessons.TrimAsync(stop) || await filings.TrimAsync(stop)));
         }
 
         if (options.Classifies)
@@ -56,18 +55,18 @@ internal sealed class LessonJobs(
     private async Task<JobStep> TrainAsync(CancellationToken cancellationToken)
     {
         var (state, due) = (await models.ReadStateAsync(cancellationToken), Due);
-        var unread = await lessons.ListUnreadAsync(due, BatchLessons, cancellationToken);
+
+        // A verdict on a sender counts at once, so only the training waits for the delay.
+        var unread = await lessons.ListUnreadAsync(time.GetUtcNow(), BatchLessons, cancellationToken);
         foreach (var lesson in unread)
         {
-            var features = await ReadAsync(lesson, JunkFeatures.OctetsMax, cancellationToken) is { } message
-                ? await classifier.ReadFeaturesAsync(new HeldOctets(message), state.Seed, cancellationToken) : null;
-            await lessons.SetFeaturesAsync(lesson, features, cancellationToken);
-            metrics.Taught(features is null ? "none" : "classifier");
+            await LearnAsync(lesson, state.Seed, cancellationToken);
         }
 
+        // The day is part of the identity, so that the nodes read the rescue rates again without new lessons too.
         var started = time.GetUtcNow();
-        if (started >= _nextTraining && FormattableString.Invariant(
-            $"{options.LessonsMin} {(await lessons.CountAsync(due, cancellationToken)).Identity}") is var identity
+        if (started >= _nextTraining && await lessons.CountAsync(due, cancellationToken) is var counts
+            && FormattableString.Invariant($"{options.LessonsMin} {started:d} {counts.Identity}") is var identity
             && identity != state.Lessons)
         {
             var model = JunkTraining.Train(await lessons.ListSamplesAsync(due, cancellationToken), options.LessonsMin);
@@ -77,6 +76,21 @@ internal sealed class LessonJobs(
         }
 
         return JobStep.MoreIf(unread.Length == BatchLessons);
+    }
+
+    private async Task LearnAsync(Lesson lesson, long seed, CancellationToken cancellationToken)
+    {
+        var message = await ReadAsync(lesson, JunkFeatures.OctetsMax, cancellationToken);
+        var profile = message is null ? null
+            : await profiles.ReadAsync(new HeldOctets(message), profiles.ChecksOf(message), seed, cancellationToken);
+        if (await lessons.SetProfileAsync(lesson, profile, cancellationToken)
+            && lesson.Kind == LessonKind.NotJunk && ProfileReader.WasFiled(message!))
+        {
+            await filings.AddAsync([new(lesson.Teacher.Tenant, new(Filed: 0, Rescued: 1))], cancellationToken);
+            metrics.Rescued();
+        }
+
+        metrics.Taught(profile is null ? "none" : "classifier");
     }
 
     private async Task<JobStep> SendAsync(CancellationToken cancellationToken)
@@ -110,17 +124,6 @@ internal sealed class LessonJobs(
     }
 
     /// <returns>Null if the message is gone.</returns>
-    private async Task<byte[]?> ReadAsync(Lesson lesson, int octetsMax, CancellationToken cancellationToken)
-    {
-        var message = new byte[Math.Min(lesson.Octets, octetsMax)];
-        try
-        {
-            var count = await bodies.ReadAsync(lesson.Body, 0, message, cancellationToken);
-            return count == message.Length ? message : null;
-        }
-        catch (StoreUnavailableException failure) when (failure.IsBodyDeleted() || failure.IsBodyLost())
-        {
-            return null;
-        }
-    }
+    private Task<byte[]?> ReadAsync(Lesson lesson, int octetsMax, CancellationToken cancellationToken) =>
+        profiles.LoadAsync(lesson.Body, Math.Min(lesson.Octets, octetsMax), cancellationToken);
 }

@@ -21,6 +21,9 @@ internal static class LearningOptions
                 + "DKIM proves the author's domain. \"mailcluster init\" turns this on."),
             LessonDelay = reader.Duration("LessonDelay", preset.LessonDelay, TimeSpan.Zero, TimeSpan.FromHours(1),
                 "A move to or from Junk is learned after this time, so that the user can undo it."),
+            WantedAfter = reader.Duration(
+                "WantedAfter", preset.WantedAfter, TimeSpan.FromSeconds(1), TimeSpan.FromDays(90),
+                "A message that has been read is learned as wanted if it is still kept in the inbox after this time."),
         };
     }
 
@@ -41,7 +44,8 @@ internal static class LearningOptions
             Classifies = reader.Flag("Enabled", false,
                 "Learns from users and judges incoming mail. \"mailcluster init\" turns this on."),
             Threshold = reader.Number("Threshold", preset.Threshold, 51, 100,
-                "A message is junk from this score. A higher one loses less wanted mail and catches less junk."),
+                "A message is junk from this score. A higher one loses less wanted mail and catches less junk. The "
+                + "classifier raises it by itself while users rescue much mail."),
             LessonsMin = reader.Number("MinLessons", preset.LessonsMin, 10, LessonStore.LessonsMax,
                 "The classifier is silent until it has learned this many junk messages, and as many wanted ones. With "
                 + "fewer than the default, it loses much wanted mail."),

@@ -1,5 +1,6 @@
 using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.Origin;
+using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 
 namespace MailCluster.Intake.Inspection;
@@ -24,8 +25,8 @@ internal sealed class MessageFindings
     /// <summary>The From address is proved, so a calendar part may change a calendar.</summary>
     public bool IsAuthorVerified { get; set; }
 
-    /// <summary>Null if the classifier has not judged the message.</summary>
-    public ContentVerdict? Content { get; set; }
+    /// <summary>The verdict for each user whose copy the classifier has judged. Null if there is none.</summary>
+    public Dictionary<MailboxId, ContentVerdict>? Content { get; set; }
 
     /// <summary>Null if all copies are delivered as the other inspectors have decided.</summary>
     public JunkSorting? Sorted { get; set; }

@@ -1,46 +1,89 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Intake.Inspection;
+using MailCluster.Remote.Origin;
+using MailCluster.Remote.Smtp;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
+using MailCluster.Shared.Smtp;
 using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 
-/// <summary>The classifier's verdict on a message.</summary>
-/// <param name="Users">The recipients that it applies to.</param>
-internal sealed record ContentVerdict(int Score, bool IsJunk, HashSet<MailboxId> Users)
-{
-    public string Reason => FormattableString.Invariant($"the classifier gave it {Score} of 100");
-}
+/// <summary>The classifier's verdict on one user's copy of a message.</summary>
+/// <param name="CountsFor">The user's tenant, if the header field says junk, so that a rescue would be counted.</param>
+internal sealed record ContentVerdict(bool IsJunk, string Reason, TenantId? CountsFor);
 
 /// <summary>
 /// Scores mail from unauthenticated clients. It only adds a header field, and <see cref="JunkSorter"/> files the
 /// copies. Copies for remote servers have no Junk folder in which a mistake could be found, so they are not judged.
 /// </summary>
 internal sealed class ClassifierInspector(
-    JunkClassifier classifier, JunkModelStore store, JunkOptions options, AccountDirectory directory,
-    LearningMetrics metrics) : IMessageInspector
+    JunkClassifier classifier, JunkModelStore store, ProfileReader profiles, SenderVerdicts senders, UnseenJunk unseen,
+    AccountDirectory directory, OriginCheck origin, SmtpClientOptions host, LearningMetrics metrics) : IMessageInspector
 {
-    public bool IsActive => classifier.Model is not null;
+    public bool IsActive => classifier.Loaded?.Model is not null;
 
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)
     {
-        var readers = await FindReadersAsync(message, cancellationToken);
-        if (readers.Count == 0 || await classifier.ScoreAsync(
-            message.Octets, readers.Aggregate(static (all, one) => all.And(one)), cancellationToken) is not { } score)
+        if (classifier.Loaded is not { Model: { } model, Rates: var rates } loaded
+            || await FindReadersAsync(message, model, cancellationToken) is not [_, ..] readers)
         {
             return InspectionVerdict.Pass.Unchanged;
         }
 
-        var isJunk = score >= options.Threshold;
-        metrics.Judged(isJunk ? "junk" : "wanted");
-        message.Findings.Content = new(score, isJunk, [.. readers.Select(static reader => reader.User)]);
-        return new InspectionVerdict.Pass { Fields = [new(ScoreField.Name, ScoreField.Write(score, isJunk))] };
+        var (scores, own) = await ScoreAsync(message, message.Findings.Origin, loaded, readers, cancellationToken);
+        if (message.Findings.Origin is null && scores.Exists(IsJunk))
+        {
+            // The listener does not check senders, but mail must not be filed without that.
+            var facts = new OriginFacts(
+                (message.Arrival.Client.Checks ?? new(message.Client.Address)).Address, message.Envelope.Helo,
+                TraceHeaders.AddressOf(message.Envelope.From), host.HostName);
+            var report = await origin.CheckAsync(facts, message.Octets, cancellationToken);
+            (scores, own) = await ScoreAsync(message, report, loaded, readers, cancellationToken);
+        }
+
+        var filed = scores.Where(score => own.GetValueOrDefault(score.Reader.User, IsJunk(score)))
+            .Select(static score => score.Reader).ToList();
+        var exempt = filed.Count == 0 ? []
+            : await unseen.FindAsync(filed, message.Envelope.Recipients, cancellationToken);
+
+        // All copies share the header, so it has the mildest result.
+        var isMarked = scores.TrueForAll(IsJunk);
+        metrics.Judged(isMarked ? "junk" : "wanted");
+        message.Findings.Content = scores.ToDictionary(static score => score.Reader.User, VerdictOf);
+        var field = ScoreField.Write(scores.Min(static score => score.Value), isMarked);
+        return new InspectionVerdict.Pass { Fields = [new(ScoreField.Name, field)] };
+
+        bool IsJunk(JunkScore score) => score.Value >= rates.ThresholdOf(score.Reader.Tenant);
+
+        ContentVerdict VerdictOf(JunkScore score)
+        {
+            var isOwn = own.GetValueOrDefault(score.Reader.User);
+            var reason = isOwn ? "the user has moved mail from this sender to Junk"
+                : FormattableString.Invariant($"the classifier gave it {score.Value} of 100")
+                + (score.Lowered is null || IsJunk(score) ? "" : $", because {score.Lowered}");
+            return exempt.TryGetValue(score.Reader.User, out var why) ? new(false, $"{reason}, but {why}", null)
+                : new(isOwn || IsJunk(score), reason, isMarked ? score.Reader.Tenant : null);
+        }
+    }
+
+    /// <returns>The scores, and for each user with a verdict on the sender whether that is junk.</returns>
+    private async ValueTask<(List<JunkScore>, Dictionary<MailboxId, bool>)> ScoreAsync(
+        ArrivedMessage message, OriginReport? checks, LoadedModel loaded, List<JunkReader> readers,
+        CancellationToken cancellationToken)
+    {
+        var profile =
+            await profiles.ReadAsync(message.Octets, checks?.Verdicts ?? [], loaded.State.Seed, cancellationToken);
+        var own = await senders.FindAsync(readers.Select(static one => one.User), profile.Sender, cancellationToken);
+        var scores = JunkScoring.Score(loaded.Model!, profile, readers).ConvertAll(score =>
+            own.TryGetValue(score.Reader.User, out var isJunk) && !isJunk
+                ? new JunkScore(score.Reader, 0, "the user has rescued mail from this sender") : score);
+        return (scores, own);
     }
 
     private async ValueTask<List<JunkReader>> FindReadersAsync(
-        ArrivedMessage message, CancellationToken cancellationToken)
+        ArrivedMessage message, JunkModel model, CancellationToken cancellationToken)
     {
         var readers = new List<JunkReader>();
         foreach (var to in message.Envelope.Recipients.Where(static to => !RecipientChecks.IsPostmaster(to.Path)))
@@ -53,8 +96,7 @@ internal sealed class ClassifierInspector(
         }
 
         var optedOut = await store.OptedOut.FilterAsync(readers.Select(static reader => reader.Tenant.Value));
-        var audience = classifier.Model?.Audience;
-        readers.RemoveAll(reader => optedOut.Contains(reader.Tenant.Value) || audience?.Includes(reader) != true);
-        return readers;
+        readers.RemoveAll(reader => optedOut.Contains(reader.Tenant.Value) || !model.Audience.Includes(reader));
+        return [.. readers.DistinctBy(static reader => reader.User)];
     }
 }

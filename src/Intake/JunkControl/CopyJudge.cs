@@ -9,9 +9,10 @@ namespace MailCluster.Intake.JunkControl;
 /// <summary>The inputs of the junk verdict that differ between the copies of a message.</summary>
 /// <param name="Domain">The hosted domain whose tenant may quarantine the copy.</param>
 /// <param name="Entry">The deciding entry of the sender lists.</param>
-/// <param name="IsScored">The classifier's verdict applies.</param>
+/// <param name="Content">The classifier's verdict, if it applies.</param>
 /// <param name="KnowsAuthor">The user has written to the proven author, or has the author as a contact.</param>
-internal readonly record struct CopyFacts(DomainRecord? Domain, SenderEntry? Entry, bool IsScored, bool KnowsAuthor);
+internal readonly record struct CopyFacts(
+    DomainRecord? Domain, SenderEntry? Entry, ContentVerdict? Content, bool KnowsAuthor);
 
 /// <summary>Decides for each copy of one message whether it is junk.</summary>
 /// <param name="listing">Why the DNS lists make the message junk, or null.</param>
@@ -42,12 +43,12 @@ internal sealed class CopyJudge(
 
         CopyFacts FactsOf(SenderEntry? entry, TenantId? tenant, MailboxId user) => new(
             entry is { Allows: false } && tenant != domain?.Tenant ? null : domain, entry,
-            !isOpen && findings.Content?.Users.Contains(user) == true, acquainted.Contains(user));
+            isOpen ? null : findings.Content?.GetValueOrDefault(user), acquainted.Contains(user));
     }
 
     public SortedCopies Sort(SmtpRecipient to, CopyFacts facts, PolicyMetrics metrics, LearningMetrics learning)
     {
-        var (entry, content) = (facts.Entry, facts.IsScored ? findings.Content : null);
+        var (entry, content) = (facts.Entry, facts.Content);
         var list = entry is { Owner.IsTenant: true } ? "the tenant's list" : "the user's list";
         var isDangerous = findings.IsDangerous || (findings.JunkReason is not null && summary.IsInfected);
         if (entry is { Allows: false })

@@ -1,22 +1,25 @@
-using System.Buffers;
+using System.Collections.Concurrent;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Actors.Storage;
-using MailCluster.Messages;
-using MailCluster.Remote;
+using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 
-/// <summary>Holds this node's copy of the classifier's model, and judges messages with it.</summary>
-/// <param name="resultsName">Our name in Authentication-Results fields.</param>
-internal sealed class JunkClassifier(JunkOptions options, JunkModelStore store, IBodyStore bodies, string resultsName)
-{
-    private volatile Loaded? _loaded;
+/// <param name="Model">Null until the classifier has learned enough.</param>
+internal sealed record LoadedModel(JunkModelState State, JunkModel? Model, RescueRates Rates);
 
-    /// <summary>Null while the classifier is off or has not learned enough.</summary>
-    public JunkModel? Model => _loaded?.Model;
+/// <summary>Holds this node's copy of the classifier's model, and counts the mail that is filed with it.</summary>
+internal sealed class JunkClassifier(JunkOptions options, JunkModelStore store, FilingStore filings)
+{
+    /// <summary>A crash or a failed write loses these counts, which can only raise a threshold.</summary>
+    private readonly ConcurrentDictionary<TenantId, long> _filed = [];
+
+    private volatile LoadedModel? _loaded;
+
+    /// <summary>Null while the classifier is off.</summary>
+    public LoadedModel? Loaded => _loaded;
 
     public Job[] CreateJobs() => !options.Classifies ? [] :
     [
@@ -27,36 +30,24 @@ internal sealed class JunkClassifier(JunkOptions options, JunkModelStore store, 
         }),
     ];
 
+    public void CountFiled(TenantId tenant, int copies) => _filed.AddOrUpdate(tenant, copies, (_, sum) => sum + copies);
+
+    /// <summary>Stores the counts, and loads a changed model. A rescue changes it, so the rates are read too.</summary>
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
+        var counts = _filed.Keys.ToDictionary(
+            static tenant => tenant, tenant => new Filings(_filed.TryRemove(tenant, out var count) ? count : 0, 0));
+        if (counts.Count > 0)
+        {
+            await filings.AddAsync(counts, cancellationToken);
+        }
+
         var state = await store.ReadStateAsync(cancellationToken);
         if (state != _loaded?.State)
         {
-            _loaded = new(state, await store.ReadAsync(cancellationToken));
+            _loaded = new(
+                state, await store.ReadAsync(cancellationToken),
+                await filings.ReadRatesAsync(options.Threshold, cancellationToken));
         }
     }
-
-    /// <returns>Null if the model does not judge the mail of this reader.</returns>
-    /// <exception cref="StoreUnavailableException">The message cannot be read.</exception>
-    public async ValueTask<int?> ScoreAsync(IOctets message, JunkReader reader, CancellationToken cancellationToken) =>
-        _loaded is { Model: { } model, State.Seed: var seed } && model.Audience.Includes(reader)
-            ? model.Score(await ReadFeaturesAsync(message, seed, cancellationToken), reader) : null;
-
-    /// <exception cref="StoreUnavailableException">The message cannot be read.</exception>
-    public async ValueTask<uint[]> ReadFeaturesAsync(IOctets message, long seed, CancellationToken cancellationToken)
-    {
-        var length = (int)Math.Min(message.Length, JunkFeatures.OctetsMax);
-        var buffer = ArrayPool<byte>.Shared.Rent(length);
-        try
-        {
-            var count = await message.ReadAsync(0, buffer.AsMemory(0, length), cancellationToken);
-            return await JunkFeatures.ReadAsync(bodies, buffer.AsMemory(0, count), seed, resultsName);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-    }
-
-    private sealed record Loaded(JunkModelState State, JunkModel? Model);
 }

@@ -36,7 +36,7 @@ internal sealed record JunkSorting(ImmutableArray<SortedCopies> Copies, MessageS
 internal sealed class JunkSorter(
     AccountDirectory directory, ListOwners owners, SenderListStore senders, QuarantineRows quarantine,
     Correspondents correspondents, OriginCheck origin, SmtpClientOptions host, PolicyMetrics metrics,
-    LearningMetrics learning) : IMessageInspector
+    LearningMetrics learning, JunkClassifier classifier) : IMessageInspector
 {
     /// <summary>
     /// A mailing list or a forward can bring a message back once or twice. More often, the relay host is returning it.
@@ -79,7 +79,8 @@ internal sealed class JunkSorter(
         var listing = inside is null && client.Score is { Action: >= ListAction.Junk } score
             ? $"the client is listed by {score.BlockLists}" : null;
         var findings = message.Findings;
-        var mayBeJunk = (findings.JunkReason ?? listing) is not null || findings.Content is { IsJunk: true };
+        var mayBeJunk = (findings.JunkReason ?? listing) is not null
+            || findings.Content?.Values.Any(static verdict => verdict.IsJunk) == true;
         if (present.Count == 0 && listing is null && findings.Content is null && !(mayBeJunk && correspondents.IsOn))
         {
             return InspectionVerdict.Pass.Unchanged;
@@ -117,6 +118,11 @@ internal sealed class JunkSorter(
         foreach (var (recipient, facts) in groups)
         {
             var sorted = judge.Sort(recipient, facts, metrics, learning);
+            if (sorted.IsJunk && facts.Content?.CountsFor is { } tenant)
+            {
+                classifier.CountFiled(tenant, CopyJudge.UsersOf(recipient).Distinct().Count());
+            }
+
             if (sorted.IsJunk && facts.Domain is { } domain && present.Contains(ListOwner.Of(domain.Tenant)))
             {
                 if (!rooms.TryGetValue(domain.Tenant, out var keepFor))

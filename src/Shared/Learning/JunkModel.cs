@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 
 namespace MailCluster.Shared.Learning;
 
@@ -15,7 +16,7 @@ internal readonly record struct Audience(long Value)
     public bool Includes(JunkReader reader) => Value == 0 || this == Of(reader.User) || this == Of(reader.Tenant);
 }
 
-/// <summary>The tenant and the user that all recipients of a message have in common. Either can be 0.</summary>
+/// <summary>A user with the tenant, or what several users have in common. Either can be 0.</summary>
 internal readonly record struct JunkReader(TenantId Tenant, MailboxId User)
 {
     public JunkReader And(JunkReader other) =>
@@ -24,13 +25,15 @@ internal readonly record struct JunkReader(TenantId Tenant, MailboxId User)
     public Audience Audience => User != default ? Audience.Of(User) : Audience.Of(Tenant);
 }
 
-/// <summary>A logistic regression on hashed features, which <see cref="JunkTraining"/> creates (decision 70).</summary>
+/// <summary>A logistic regression on hashed features, which <see cref="JunkTraining"/> creates (decision 83).</summary>
 internal sealed class JunkModel(Audience audience, Dictionary<uint, (float Weight, Audience Audience)> weights)
 {
     private const int EntryBytes = sizeof(uint) + sizeof(float) + sizeof(long);
 
     /// <summary>The recipients whose mail the model judges.</summary>
     public Audience Audience => audience;
+
+    public JunkContext Context { get; private init; } = JunkContext.Empty;
 
     /// <returns>Null for the empty form, which stands for a model that has not learned enough.</returns>
     public static JunkModel? Read(ReadOnlySpan<byte> bytes)
@@ -56,6 +59,12 @@ internal sealed class JunkModel(Audience audience, Dictionary<uint, (float Weigh
 
     public static double Probability(double sum) => 1 / (1 + Math.Exp(-sum));
 
+    /// <returns>0 for wanted mail, up to 100 for junk.</returns>
+    public static int ScoreOf(double logOdds) => (int)Math.Round(100 * Probability(logOdds));
+
+    public JunkModel With(JunkContext context) => new(audience, weights) { Context = context };
+
+    /// <summary>Writes the weights, without the context.</summary>
     public byte[] Write()
     {
         var bytes = new byte[sizeof(long) + (weights.Count * EntryBytes)];
@@ -72,15 +81,21 @@ internal sealed class JunkModel(Audience audience, Dictionary<uint, (float Weigh
         return bytes;
     }
 
-    /// <returns>0 for wanted mail, up to 100 for junk. A message without any known feature gets 50.</returns>
-    public int Score(ReadOnlySpan<uint> features, JunkReader reader)
+    /// <summary>Scores by the weights alone. A message without any known feature gets 50.</summary>
+    public int Score(ReadOnlySpan<uint> features, JunkReader reader) => ScoreOf(LogOddsOf(features)(reader));
+
+    /// <summary>Reads the weights once, however many recipients the message has.</summary>
+    public Func<JunkReader, double> LogOddsOf(ReadOnlySpan<uint> features)
     {
-        var sum = 0.0;
+        var (sums, scale) = (new Dictionary<long, double>(), ScaleOf(features.Length));
         foreach (var feature in features)
         {
-            sum += weights.TryGetValue(feature, out var entry) && entry.Audience.Includes(reader) ? entry.Weight : 0;
+            if (weights.TryGetValue(feature, out var entry))
+            {
+                CollectionsMarshal.GetValueRefOrAddDefault(sums, entry.Audience.Value, out _) += entry.Weight;
+            }
         }
 
-        return (int)Math.Round(100 * Probability(sum * ScaleOf(features.Length)));
+        return reader => scale * sums.Sum(sum => new Audience(sum.Key).Includes(reader) ? sum.Value : 0);
     }
 }

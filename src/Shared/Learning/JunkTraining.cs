@@ -1,20 +1,15 @@
 namespace MailCluster.Shared.Learning;
 
-/// <summary>A message that a user has marked as junk or as wanted.</summary>
-/// <param name="Features">Distinct hashes in ascending order.</param>
-internal sealed record JunkSample(JunkReader Teacher, bool IsJunk, uint[] Features)
-{
-    /// <summary>The same for all copies of a message.</summary>
-    public long Checksum => Features.Sum(static hash => (long)hash);
-}
-
 /// <summary>
 /// Builds a <see cref="JunkModel"/> from all lessons. Three rules keep one user or tenant from steering it
-/// (decision 70): what only they have taught counts only for them, their lessons weigh less than those of the others
+/// (decision 83): what only they have taught counts only for them, their lessons weigh less than those of the others
 /// together, and they are left out if the others clearly contradict them.
 /// </summary>
 internal static class JunkTraining
 {
+    /// <summary>A wanted message in a style that is mostly junk counts up to this many times.</summary>
+    public const int BoostMax = 10;
+
     /// <summary>The model takes 16 bytes per weight in the store.</summary>
     private const int WeightsMax = 500_000;
 
@@ -35,7 +30,18 @@ internal static class JunkTraining
     public static JunkModel? Train(IReadOnlyList<JunkSample> samples, int lessonsMin)
     {
         var trusted = WithoutDistrusted([.. samples], static one => one.Teacher with { User = default }, lessonsMin);
-        return Fit(WithoutDistrusted(trusted, static one => one.Teacher, lessonsMin), lessonsMin);
+        trusted = WithoutDistrusted(trusted, static one => one.Teacher, lessonsMin);
+        return Fit(trusted, lessonsMin)?.With(JunkContext.Of(samples, trusted, lessonsMin));
+    }
+
+    /// <summary>Returns the tenant, and then the user, from whom nearly all the lessons come.</summary>
+    public static JunkReader MainTeacher(IEnumerable<JunkSample> lessons, int lessonsMin)
+    {
+        var othersMin = Math.Max(lessonsMin / 4, 1);
+        var tenant = lessons.GroupBy(static sample => sample.Teacher.Tenant).MaxBy(static each => each.Count())!;
+        var user = tenant.GroupBy(static sample => sample.Teacher).MaxBy(static each => each.Count())!;
+        return lessons.Count() - tenant.Count() >= othersMin ? default
+            : tenant.Count() - user.Count() >= othersMin ? new(tenant.Key, default) : user.Key;
     }
 
     /// <param name="teacherOf">Returns the user or the tenant.</param>
@@ -74,7 +80,7 @@ internal static class JunkTraining
         var classes = samples.DistinctBy(static sample => (sample.IsJunk, sample.Checksum))
             .ToLookup(static sample => sample.IsJunk);
         if (classes[true].Count() < lessonsMin || classes[false].Count() < lessonsMin
-            || FindAudience(classes, Math.Max(lessonsMin / 4, 1)) is not { } audience)
+            || FindAudience(classes, lessonsMin) is not { } audience)
         {
             return null;
         }
@@ -143,15 +149,15 @@ internal static class JunkTraining
     /// </summary>
     private static double[] Weigh(JunkSample[] samples)
     {
-        var weights = new double[samples.Length];
+        var (weights, boosts) = (new double[samples.Length], FindBoosts(samples));
         foreach (var lessons in samples.Index().GroupBy(static each => each.Item.IsJunk))
         {
             foreach (var copies in lessons.GroupBy(static each => each.Item.Checksum))
             {
                 var share = 1.0 / copies.Count();
-                foreach (var (at, _) in copies)
+                foreach (var (at, sample) in copies)
                 {
-                    weights[at] = share;
+                    weights[at] = sample.IsJunk ? share : share * boosts[sample.Style];
                 }
             }
 
@@ -166,6 +172,17 @@ internal static class JunkTraining
         }
 
         return weights;
+    }
+
+    /// <summary>Without these factors, the model would learn that HTML or a whole language is junk.</summary>
+    private static Dictionary<TextStyle, double> FindBoosts(JunkSample[] samples)
+    {
+        var usual = JunkPerWanted(samples);
+        return samples.GroupBy(static sample => sample.Style)
+            .ToDictionary(static style => style.Key, style => Math.Clamp(JunkPerWanted(style) / usual, 1, BoostMax));
+
+        static double JunkPerWanted(IEnumerable<JunkSample> some) =>
+            (double)some.Count(static one => one.IsJunk) / Math.Max(some.Count(static one => !one.IsJunk), 1);
     }
 
     /// <summary>While the others have taught little, the model applies only to the main teacher anyway.</summary>
@@ -183,19 +200,10 @@ internal static class JunkTraining
     }
 
     /// <summary>Returns null if two users have each taught only one side, so that the model fits neither.</summary>
-    private static Audience? FindAudience(ILookup<bool, JunkSample> classes, int othersMin)
+    private static Audience? FindAudience(ILookup<bool, JunkSample> classes, int lessonsMin)
     {
-        var (junk, wanted) = (MainTeacher(classes[true], othersMin), MainTeacher(classes[false], othersMin));
+        var (junk, wanted) = (MainTeacher(classes[true], lessonsMin), MainTeacher(classes[false], lessonsMin));
         return junk.Audience.Includes(wanted) ? wanted.Audience : wanted.Audience.Includes(junk) ? junk.Audience : null;
-    }
-
-    /// <summary>Returns the tenant, and then the user, from whom nearly all the lessons come.</summary>
-    private static JunkReader MainTeacher(IEnumerable<JunkSample> lessons, int othersMin)
-    {
-        var tenant = lessons.GroupBy(static sample => sample.Teacher.Tenant).MaxBy(static each => each.Count())!;
-        var user = tenant.GroupBy(static sample => sample.Teacher).MaxBy(static each => each.Count())!;
-        return lessons.Count() - tenant.Count() >= othersMin ? default
-            : tenant.Count() - user.Count() >= othersMin ? new(tenant.Key, default) : user.Key;
     }
 
     private sealed class Feature

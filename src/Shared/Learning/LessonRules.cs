@@ -9,10 +9,15 @@ internal enum LessonKind
 {
     None = 0,
     Junk = 1,
+
+    /// <summary>The user has rescued the message. With a change of flags, this only withdraws a junk lesson.</summary>
     NotJunk = 2,
 
     /// <summary>The user has answered or archived the message. This never replaces one of the other lessons.</summary>
     Wanted = 3,
+
+    /// <summary>The user has read the message, and still has it in the inbox. A job finds these.</summary>
+    Kept = 4,
 }
 
 internal enum FolderRole
@@ -21,6 +26,7 @@ internal enum FolderRole
     Inbox,
     Junk,
     Trash,
+    Archive,
 }
 
 /// <summary>Decides which IMAP commands teach the junk filters.</summary>
@@ -39,40 +45,46 @@ internal static class LessonRules
 
     private static readonly string[] JunkNames = ["Junk", "Spam", "Junk E-mail", "Junk Email", "Junk-E-Mail"];
 
-    /// <summary>Those with "$" are in RFC 9051 §2.3.2. Thunderbird uses the others.</summary>
+    /// <summary>"$Junk" is in RFC 9051 §2.3.2. Thunderbird uses the other one.</summary>
     private static readonly string[] JunkKeywords = ["$Junk", "Junk"];
-
-    private static readonly string[] NotJunkKeywords = ["$NotJunk", "NonJunk", "NotJunk"];
 
     public static FolderRole RoleOf(FolderRow folder)
     {
-        var top = Array.Find(FolderAccess.OwnName(folder).Split('/'), static level => !Is(level, "INBOX"));
+        var levels = Array.FindAll(FolderAccess.OwnName(folder).Split('/'), static level => !Is(level, "INBOX"));
+        var top = levels.FirstOrDefault();
+
+        // Thunderbird and Roundcube archive into folders for years and months, such as "Archives/2026/2026-12".
+        var isArchive = Is(top, "Archive", "Archives")
+            && levels.Skip(1).All(static level => level.All(static one => one == '-' || char.IsAsciiDigit(one)));
         return Is(folder.SpecialUse, SpecialUses.Trash) || Is(top, TrashNames) ? FolderRole.Trash
             : Is(folder.SpecialUse, SpecialUses.Junk) || Is(top, JunkNames) ? FolderRole.Junk
+            : Is(folder.SpecialUse, SpecialUses.Archive) || isArchive ? FolderRole.Archive
             : folder.Id == FolderId.Inbox ? FolderRole.Inbox : FolderRole.Other;
     }
 
-    /// <summary>COPY counts like MOVE, because older clients copy and then expunge.</summary>
+    /// <summary>
+    /// COPY counts like MOVE, because older clients copy and then expunge. A folder without a role teaches nothing,
+    /// because it may be Junk or Trash in another language.
+    /// </summary>
     public static LessonKind OfCopy(FolderRole from, FolderRole to, int messages) => (from, to) switch
     {
         _ when messages > MessagesMax || from == to => LessonKind.None,
         (_, FolderRole.Junk) => LessonKind.Junk,
-        (FolderRole.Junk, not FolderRole.Trash) => LessonKind.NotJunk,
-        (FolderRole.Inbox, FolderRole.Other) => LessonKind.Wanted,
+        (FolderRole.Junk, FolderRole.Inbox or FolderRole.Archive) => LessonKind.NotJunk,
+        (_, FolderRole.Archive) => LessonKind.Wanted,
         _ => LessonKind.None,
     };
 
-    /// <summary>A STORE that replaces all flags teaches nothing, because it repeats those that were there.</summary>
+    /// <summary>
+    /// A STORE that replaces all flags teaches nothing, because it repeats those that were there. Neither do "NonJunk"
+    /// and "$NotJunk", which the filters of mail clients set on mail that nobody has seen.
+    /// </summary>
     public static LessonKind OfFlags(FlagChange change, int messages) =>
-        (change.KeywordsAdded.Any(static name => Is(name, JunkKeywords)),
-            change.KeywordsAdded.Any(static name => Is(name, NotJunkKeywords))) switch
-        {
-            _ when messages > MessagesMax || change.RemovesKeywords => LessonKind.None,
-            (true, false) => LessonKind.Junk,
-            (false, true) => LessonKind.NotJunk,
-            (false, false) when (change.Added & MessageAttributes.Answered) != 0 => LessonKind.Wanted,
-            _ => LessonKind.None,
-        };
+        messages > MessagesMax || change.RemovesKeywords ? LessonKind.None
+        : change.KeywordsAdded.Any(static name => Is(name, JunkKeywords)) ? LessonKind.Junk
+        : change.KeywordsRemoved.Any(static name => Is(name, JunkKeywords)) ? LessonKind.NotJunk
+        : (change.Added & MessageAttributes.Answered) != 0 ? LessonKind.Wanted
+        : LessonKind.None;
 
     private static bool Is(string? name, params string[] names) =>
         names.Contains(name, StringComparer.OrdinalIgnoreCase);

@@ -73,6 +73,9 @@ internal static class PolicyFeatures
             "junk learning",
             OfUser("junk_lesson", "body").Transient(LearnedAgain),
             OfUser("correspondent", "hash").Transient(LearnedAgain),
+            OfUser("sender_verdict", "sender").Transient(LearnedAgain),
+            OfUser("mailbox_protocol", "protocol").Transient(LearnedAgain),
+            new DeclaredTable("junk_filing", OwnerKind.Tenant, "tenant", "week").Transient(Expires),
             OfTenant("tenant_junk_opt_out").Copied(Authority.Tenant)),
         new(
             "sending settings",

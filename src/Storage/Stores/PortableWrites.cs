@@ -17,7 +17,7 @@ internal static class PortableWrites
     {
         StoreOperation.RecordAudit audit => AuditSql.StatementsOf(audit.Entry, audit.Now),
         StoreOperation.RecordEvent record => [WebhookQueue.StatementOf(record.Event)],
-        StoreOperation.RecordLessons lessons => [LessonStore.StatementOf(lessons)],
+        StoreOperation.RecordLessons lessons => LessonStore.StatementsOf(lessons),
         StoreOperation.TakeReportCounts take => [ReportCountStore.StatementOf(take)],
         StoreOperation.RecordReportRefusal refusal => [ReportCountStore.StatementOf(refusal)],
         _ => SieveDeliveryStore.StatementsOf(operation),

@@ -94,7 +94,8 @@ internal static class LaterMigrations
     private const string UndoWebhooks = "DROP TABLE webhook; DROP TABLE webhook_event; ";
 
     private const string UndoJunk =
-        "DROP TABLE junk_lesson; DROP TABLE junk_model; DROP TABLE tenant_junk_opt_out; DROP TABLE correspondent; "
+        "DROP TABLE sender_verdict; DROP TABLE mailbox_protocol; DROP TABLE junk_filing; "
+        + "DROP TABLE junk_lesson; DROP TABLE junk_model; DROP TABLE tenant_junk_opt_out; DROP TABLE correspondent; "
         + "DROP TABLE quarantine_digest; ";
 
     private const string UndoSharing =

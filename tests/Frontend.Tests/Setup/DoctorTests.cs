@@ -9,6 +9,7 @@ using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Learning;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Xunit;
@@ -93,6 +94,21 @@ public sealed class DoctorTests : IAsyncLifetime
         await connection.SendAsync(System.Text.Encoding.ASCII.GetBytes(answer), Cancelled);
 
         Assert.Equal(status, Assert.Single((await run).Findings, one => one.Check == "milters").Status);
+    }
+
+    [Fact]
+    public async Task A_threshold_that_rescues_have_raised_is_a_warning()
+    {
+        Set("Junk:Classifier:Enabled", true);
+        Assert.Equal("ok", Assert.Single((await DoctorAsync()).Findings, one => one.Check == "classifier").Status);
+        await using (var store = await _host.OpenStoreAsync())
+        {
+            var domain = await store.Directory.FindDomainAsync("example.org", Cancelled);
+            await new FilingStore(store.Engine, TimeProvider.System)
+                .AddAsync([new(domain!.Tenant, new(Filed: 100, Rescued: 20))], Cancelled);
+        }
+
+        (await DoctorAsync()).AssertProblem("classifier", "warning", "20 of 100 filed messages (20 %)");
     }
 
     [Fact]

@@ -1,14 +1,11 @@
 using MailCluster.Shared.Learning;
 using Xunit;
+using static MailCluster.Shared.Tests.Learning.SampleLessons;
 
 namespace MailCluster.Shared.Tests.Learning;
 
 public sealed class JunkTrainingTests
 {
-    private const int LessonsMin = 100;
-
-    private static readonly JunkReader Bystander = new(new(99), new(99));
-
     [Fact]
     public void Fewer_lessons_than_the_minimum_give_no_model() =>
         Assert.Null(JunkTraining.Train([.. Lessons(1, true, 300), .. Lessons(2, false, LessonsMin - 1)], LessonsMin));
@@ -80,19 +77,4 @@ public sealed class JunkTrainingTests
     [InlineData(LessonRules.MessagesMax + 1, false)]
     public void A_mass_move_is_no_lesson(int messages, bool isLesson) =>
         Assert.Equal(isLesson, LessonRules.OfCopy(FolderRole.Inbox, FolderRole.Junk, messages) == LessonKind.Junk);
-
-    private static JunkSample[] Honest() =>
-        [.. Enumerable.Range(1, 3).SelectMany(user => Lessons(user, true, 60).Concat(Lessons(user, false, 60)))];
-
-    /// <summary>Each message has 20 of 300 common words, and 20 of the 200 words of its kind.</summary>
-    private static IEnumerable<JunkSample> Lessons(int user, bool isJunk, int count)
-    {
-        var random = new Random((user * 2) + (isJunk ? 1 : 0));
-        return Enumerable.Range(0, count).Select(_ => new JunkSample(new(new(user), new(user)), isJunk,
-        [
-            .. Enumerable.Range(0, 40)
-                .Select(at => (uint)(at < 20 ? random.Next(300) : (isJunk ? 1000 : 2000) + random.Next(200)))
-                .Distinct().Order(),
-        ]));
-    }
 }

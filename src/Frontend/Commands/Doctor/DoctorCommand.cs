@@ -103,6 +103,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
             MilterCheck.Name,
             (await MilterCheck.RunAsync(context, cancellationToken))
                 .Concat(await RspamdCheck.RunAsync(context.Options.Junk, cancellationToken)).ToArray());
+        report.Add(ClassifierCheck.Name, await ClassifierCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(CertificateCheck.Name, await CertificateCheck.RunAsync(context));
         report.Add(
             CertificateCheck.Name, await AcmeCheck.RunAsync(context, database.Store, domains, cancellationToken));

@@ -5,6 +5,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
@@ -18,7 +19,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// </summary>
 internal sealed class Logins(
     PasswordVerifier verifier, AppPasswordUses uses, SecurityContexts contexts, EdgeMetrics metrics,
-    LoginRecorder recent, Delegations delegations, AuditLog audit, Func<TokenLogins> tokens, ILogger<Logins> log)
+    LoginRecorder recent, MailboxProtocols protocols, Delegations delegations, AuditLog audit,
+    Func<TokenLogins> tokens, ILogger<Logins> log)
 {
     /// <param name="slot">Where the connection keeps its security context between the steps of an exchange.</param>
     public async ValueTask<SaslAnswer> AskAsync(string protocol, SaslStep.Question question, ContextSlot slot)
@@ -49,6 +51,8 @@ internal sealed class Logins(
     }
 
     public LoginRecorder Recent => recent;
+
+    public MailboxProtocols Protocols => protocols;
 
     /// <inheritdoc cref="PasswordVerifier.ExplainAsync"/>
     public ValueTask<string> ExplainAsync(string user) => verifier.ExplainAsync(user, CancellationToken.None);

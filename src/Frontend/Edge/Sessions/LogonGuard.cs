@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
@@ -92,6 +93,13 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             session.Connection.Login = new(user, protocol);
             services.Login.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
+
+            // A master who looks into a mailbox does not show its Junk folder to the user.
+            if (user.Delegation is null || protocol == MailboxProtocols.Pop3)
+            {
+                services.Login.Logins.Protocols.Note((user.Delegation?.Account ?? user.Account).Mailbox, protocol);
+            }
+
             if (user.Delegation is { } opened)
             {
                 services.Login.Logins.Recent.Add(

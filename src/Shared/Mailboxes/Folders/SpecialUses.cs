@@ -7,7 +7,9 @@ public static class SpecialUses
 {
     public const string Junk = "\\Junk";
 
+    internal const string Archive = "\\Archive";
+
     internal const string Trash = "\\Trash";
 
-    public static readonly ImmutableArray<string> All = ["\\Archive", "\\Drafts", Junk, "\\Sent", Trash];
+    public static readonly ImmutableArray<string> All = [Archive, "\\Drafts", Junk, "\\Sent", Trash];
 }

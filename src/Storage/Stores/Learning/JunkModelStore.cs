@@ -31,21 +31,24 @@ internal sealed class JunkModelStore : IDisposable
                 static row => new JunkModelState(row.Number(0), row.Number(1), row.Text(2))),
             cancellationToken).ConfigureAwait(false))[0];
 
-    public async ValueTask<JunkModel?> ReadAsync(CancellationToken cancellationToken) => JunkModel.Read(
+    public async ValueTask<JunkModel?> ReadAsync(CancellationToken cancellationToken) =>
         await _engine.ReadAsync(
-            static session => session.FindAsync("SELECT weights FROM junk_model", static row => row.Octets(0)),
-            cancellationToken).ConfigureAwait(false));
+            static session => session.ListAsync(
+                "SELECT weights, context FROM junk_model", static row => (row.Octets(0), row.Octets(1))),
+            cancellationToken).ConfigureAwait(false) is [var (weights, context)]
+            ? JunkModel.Read(weights)?.With(JunkContext.Read(context)) : null;
 
     public Task SaveAsync(JunkModel? model, string lessons, CancellationToken cancellationToken)
     {
-        var weights = model?.Write() ?? [];
+        var (weights, context) = (model?.Write() ?? [], model?.Context.Write() ?? []);
         return _engine.WriteAsync(
             session => session.RunAsync(
-                "UPDATE junk_model SET version = version + 1, lessons = $1, weights = $2", lessons, weights),
+                "UPDATE junk_model SET version = version + 1, lessons = $1, weights = $2, context = $3", lessons,
+                weights, context),
             cancellationToken);
     }
 
-    /// <summary>Opting out also deletes the lessons of the tenant's users. All nodes are notified.</summary>
+    /// <summary>Opting out also deletes the users' lessons and verdicts. All nodes are notified.</summary>
     public Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken) =>
         _engine.ChangeAsync(
             DirectoryScope.Of(tenant),
@@ -55,6 +58,9 @@ internal sealed class JunkModelStore : IDisposable
                 : await session.RunAsync(
                     "INSERT INTO tenant_junk_opt_out (tenant) SELECT id FROM tenant WHERE id = $1 "
                     + "ON CONFLICT DO NOTHING", tenant.Value).ConfigureAwait(false)
+                + await session.RunAsync(
+                    "DELETE FROM sender_verdict WHERE mailbox IN (SELECT id FROM account WHERE tenant = $1)",
+                    tenant.Value).ConfigureAwait(false)
                 + await session.RunAsync(
                     "DELETE FROM junk_lesson WHERE id IN (SELECT l.id FROM junk_lesson l WHERE EXISTS "
                     + "(SELECT 1 FROM account a WHERE a.id = l.mailbox AND a.tenant = $1) FOR UPDATE SKIP LOCKED)",

@@ -6,7 +6,10 @@ using MailCluster.Shared.Learning;
 
 namespace MailCluster.Storage.Stores.Learning;
 
-internal sealed record Lesson(long Id, BodyId Body, long Octets, bool IsJunk, long At);
+internal sealed record Lesson(long Id, BodyId Body, long Octets, LessonKind Kind, long At, JunkReader Teacher)
+{
+    public bool IsJunk => Kind == LessonKind.Junk;
+}
 
 /// <param name="Identity">Changes whenever the classifier's lessons do.</param>
 /// <param name="Waiting">The lessons that the classifier has not read yet.</param>
@@ -29,25 +32,36 @@ internal sealed class LessonStore(ISqlEngine engine)
     /// <summary>rspamd answers some messages with a server error every time.</summary>
     private const int AttemptsMax = 10;
 
-    private const string Insert = "INSERT INTO junk_lesson (mailbox, body, octets, kind, at) "
-        + "SELECT $1, body, max(octets), $3, $4 FROM ";
+    private const string Insert = "INSERT INTO junk_lesson (mailbox, body, octets, kind, at, stage) "
+        + "SELECT $1, body, max(octets), $3, $4, 1 FROM ";
 
     private const string IfAllowed =
         " AND NOT EXISTS (SELECT 1 FROM account a JOIN tenant_junk_opt_out o ON o.tenant = a.tenant WHERE a.id = $1) "
         + "AND (SELECT count(*) FROM junk_lesson WHERE mailbox = $1 AND kind = $3 AND at > $4 - 86400000) < $5 "
         + "GROUP BY body LIMIT $5 ON CONFLICT (mailbox, body) DO UPDATE SET kind = excluded.kind, at = excluded.at, "
-        + "to_send = 1 WHERE excluded.kind <> 3 AND junk_lesson.kind <> excluded.kind";
+        + "to_send = 1, stage = 1 WHERE (excluded.kind <> 3 AND junk_lesson.kind <> excluded.kind) "
+        + "OR (junk_lesson.stage = 0 AND junk_lesson.kind <> 1)";
+
+    private const string OfMessages =
+        " AND mailbox = $1 AND body IN (SELECT body FROM message WHERE mailbox = $1 AND number = ANY ($2))";
+
+    private const string SetProfile =
+        "UPDATE junk_lesson SET stage = 2, is_read = 1, features = $3, sender = $4, proved_domain = $5, language = $6, "
+        + "is_html = $7 WHERE id = $1 AND at = $2 AND stage = 1";
 
     // The accounts of removed users have a negative tenant.
     private const string Usable =
         "FROM junk_lesson l JOIN account a ON a.id = l.mailbox AND a.tenant > 0 "
         + "WHERE l.at <= $1 AND NOT EXISTS (SELECT 1 FROM tenant_junk_opt_out o WHERE o.tenant = a.tenant) ";
 
-    private const string Lessons = "SELECT l.id, l.body, l.octets, l.kind, l.at " + Usable;
+    private const string Lessons = "SELECT l.id, l.body, l.octets, l.kind, l.at, a.tenant, a.id " + Usable;
 
     private const string Count =
         "SELECT l.kind, count(*), CAST(sum(l.at + a.tenant) AS bigint) " + Usable
-        + "AND l.is_read = 1 GROUP BY l.kind ORDER BY l.kind";
+        + "AND l.stage = 2 GROUP BY l.kind ORDER BY l.kind";
+
+    /// <summary>Kept mail is no lesson until it is confirmed.</summary>
+    private const string IsDue = " AND (stage > 0 OR kind <> 4)";
 
     /// <summary>The oldest lessons of the tenants, and of their users, that have the most.</summary>
     private const string Excess =
@@ -57,33 +71,59 @@ internal sealed class LessonStore(ISqlEngine engine)
         + "AND (SELECT count(*) FROM junk_lesson WHERE kind = $1) > $2) u) t "
         + "ORDER BY place, at DESC LIMIT 1000 OFFSET $2";
 
-    /// <summary>Returns the statement that the commit path of either engine runs for the operation.</summary>
-    public static (string Sql, object[] Values) StatementOf(StoreOperation.RecordLessons record) => (
-        Insert + (record.Spooled is null ? "message WHERE mailbox = $1 AND number" : "spool WHERE id")
-        + " = ANY ($2)" + IfAllowed,
-        [
-            record.Mailbox.Value,
-            record.Spooled is { } row ? [row.Value] : record.Numbers.Select(static number => number.Value).ToArray(),
-            (long)record.Kind, record.Now.ToUnixTimeMilliseconds(),
-            (long)(record.Kind == LessonKind.Wanted ? WantedPerDayMax : PerDayMax),
-        ]);
+    /// <summary>Returns the statements that the commit path of either engine runs for the operation.</summary>
+    public static (string Sql, object[] Values)[] StatementsOf(StoreOperation.RecordLessons record)
+    {
+        long[] ids = record.Spooled is { } row ? [row.Value] : [.. record.Numbers.Select(static one => one.Value)];
+        if (record.Withdraws)
+        {
+            return
+            [
+                ("DELETE FROM junk_lesson WHERE kind = 1" + OfMessages, [record.Mailbox.Value, ids]),
+                ("DELETE FROM sender_verdict WHERE is_junk = 1" + OfMessages, [record.Mailbox.Value, ids]),
+            ];
+        }
 
+        var source = record.Spooled is null ? "message WHERE mailbox = $1 AND number" : "spool WHERE id";
+        long limit = record.Kind == LessonKind.Wanted ? WantedPerDayMax : PerDayMax;
+        object[] values = [record.Mailbox.Value, ids, (long)record.Kind, record.Now.ToUnixTimeMilliseconds(), limit];
+        return [($"{Insert}{source} = ANY ($2){IfAllowed}", values)];
+    }
+
+    /// <summary>Lessons that may be a verdict on a sender come first.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnreadAsync(
         DateTimeOffset until, int limit, CancellationToken cancellationToken) =>
-        ListAsync("AND l.is_read = 0 ORDER BY l.at", until, limit, cancellationToken);
+        ListAsync("AND l.stage = 1 ORDER BY l.kind > 2, l.at", until, limit, cancellationToken);
 
     /// <summary>Lists the lessons for rspamd. Those that have failed come last.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnsentAsync(
         DateTimeOffset until, int limit, CancellationToken cancellationToken) =>
-        ListAsync("AND l.to_send > 0 ORDER BY l.to_send, l.at", until, limit, cancellationToken);
+        ListAsync("AND l.to_send > 0 AND l.stage > 0 ORDER BY l.to_send, l.at", until, limit, cancellationToken);
 
-    /// <param name="features">Null if the message is gone. The lesson is deleted then.</param>
-    public Task SetFeaturesAsync(Lesson lesson, uint[]? features, CancellationToken cancellationToken) =>
+    /// <summary>Stores what the classifier has read, and the user's verdict on a proved sender.</summary>
+    /// <param name="profile">Null if the message is gone. The lesson is deleted then.</param>
+    /// <returns>False if nothing was stored, also if the user has changed the lesson meanwhile.</returns>
+    public Task<bool> SetProfileAsync(Lesson lesson, MessageProfile? profile, CancellationToken cancellationToken) =>
         engine.WriteAsync(
-            session => features is null ? session.RunAsync("DELETE FROM junk_lesson WHERE id = $1", lesson.Id)
-                : session.RunAsync(
-                    "UPDATE junk_lesson SET is_read = 1, features = $2 WHERE id = $1", lesson.Id,
-                    MemoryMarshal.AsBytes(features.AsSpan()).ToArray()),
+            async session =>
+            {
+                if (profile is not var (features, style, sender))
+                {
+                    await session.RunAsync("DELETE FROM junk_lesson WHERE id = $1", lesson.Id).ConfigureAwait(false);
+                    return false;
+                }
+
+                var isSet = await session.RunAsync(
+                    SetProfile, lesson.Id, lesson.At, MemoryMarshal.AsBytes(features.AsSpan()).ToArray(),
+                    sender.Address, sender.Domain, (long)style.Language, style.IsHtml ? 1L : 0L)
+                    .ConfigureAwait(false) > 0;
+                if (isSet && sender.IsProved && lesson.Kind is LessonKind.Junk or LessonKind.NotJunk)
+                {
+                    await SenderVerdictStore.SetAsync(session, lesson, sender.Address).ConfigureAwait(false);
+                }
+
+                return isSet;
+            },
             cancellationToken);
 
     /// <summary>Records an attempt to teach rspamd, unless the user has changed the lesson meanwhile.</summary>
@@ -104,9 +144,9 @@ internal sealed class LessonStore(ISqlEngine engine)
                 var junk = kinds.Where(static one => one.Kind == LessonKind.Junk).Sum(static one => one.Count);
                 return new LessonCounts(
                     junk, kinds.Sum(static one => one.Count) - junk,
-                    await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE is_read = 0")
+                    await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE stage < 2" + IsDue)
                         .ConfigureAwait(false) ?? 0,
-                    await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE to_send > 0")
+                    await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE to_send > 0" + IsDue)
                         .ConfigureAwait(false) ?? 0,
                     string.Join(' ', kinds));
             },
@@ -118,11 +158,9 @@ internal sealed class LessonStore(ISqlEngine engine)
         var (samples, after) = (new List<JunkSample>(), 0L);
         while (await engine.ReadAsync(
             session => session.ListAsync(
-                "SELECT l.id, a.tenant, l.mailbox, l.kind, l.features " + Usable
-                + "AND l.is_read = 1 AND l.id > $2 ORDER BY l.id LIMIT 1000",
-                static row => (Id: row.Number(0), Sample: new JunkSample(
-                    new(new(row.Number(1)), new(row.Number(2))), row.Number(3) == (long)LessonKind.Junk,
-                    MemoryMarshal.Cast<byte, uint>(row.Octets(4)).ToArray())),
+                "SELECT l.id, a.tenant, l.mailbox, l.kind, l.features, l.at, l.sender, l.proved_domain, l.language, "
+                + $"l.is_html {Usable}AND l.stage = 2 AND l.id > $2 ORDER BY l.id LIMIT 1000",
+                static row => (Id: row.Number(0), Sample: SampleOf(row)),
                 until.ToUnixTimeMilliseconds(), after),
             cancellationToken).ConfigureAwait(false) is [.., var last] page)
         {
@@ -137,7 +175,7 @@ internal sealed class LessonStore(ISqlEngine engine)
     public async Task<bool> TrimAsync(CancellationToken cancellationToken)
     {
         var deleted = 0;
-        foreach (var kind in (LessonKind[])[LessonKind.Junk, LessonKind.NotJunk, LessonKind.Wanted])
+        foreach (var kind in (LessonKind[])[LessonKind.Junk, LessonKind.NotJunk, LessonKind.Wanted, LessonKind.Kept])
         {
             var ids = await engine.ReadAsync(
                 session => session.NumbersAsync(Excess, (long)kind, (long)LessonsMax), cancellationToken)
@@ -152,13 +190,23 @@ internal sealed class LessonStore(ISqlEngine engine)
         return deleted > 0;
     }
 
+    private static JunkSample SampleOf(ISqlRow row) => new(
+        new(new(row.Number(1)), new(row.Number(2))), row.Number(3) == (long)LessonKind.Junk,
+        MemoryMarshal.Cast<byte, uint>(row.Octets(4)).ToArray())
+    {
+        IsRescue = row.Number(3) == (long)LessonKind.NotJunk,
+        At = row.Number(5),
+        Sender = new(row.Number(6), row.Number(7)),
+        Style = new((int)row.Number(8), row.Number(9) != 0),
+    };
+
     private ValueTask<ImmutableArray<Lesson>> ListAsync(
         string rest, DateTimeOffset until, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
             $"{Lessons}{rest} LIMIT $2",
             static row => new Lesson(
-                row.Number(0), new(row.Number(1)), row.Number(2), row.Number(3) == (long)LessonKind.Junk,
-                row.Number(4)),
+                row.Number(0), new(row.Number(1)), row.Number(2), (LessonKind)row.Number(3), row.Number(4),
+                new(new(row.Number(5)), new(row.Number(6)))),
             until.ToUnixTimeMilliseconds(), (long)limit),
         cancellationToken);
 }

@@ -1,0 +1,30 @@
+using MailCluster.Remote.Origin;
+using MailCluster.Remote.SenderChecks;
+
+namespace MailCluster.Intake.Inspection;
+
+/// <summary>Decides whether the sender checks prove the domain of a From address.</summary>
+internal static class AuthorProof
+{
+    /// <summary>
+    /// A domain is proved if DMARC has passed. Without a usable DMARC record, SPF or DKIM must have passed for the
+    /// domain or a parent of it.
+    /// </summary>
+    /// <returns>The domain, or null if it is not proved.</returns>
+    public static string? ProvedDomainOf(string author, IReadOnlyList<OriginVerdict> verdicts)
+    {
+        if (DomainOf(author) is not { } domain
+            || verdicts.FirstOrDefault(static verdict => verdict.Method == OriginMethod.Dmarc) is not { } dmarc
+            || !dmarc.Properties.Contains(new("header.from", domain)) || dmarc.Code == OriginResult.Fail)
+        {
+            return null;
+        }
+
+        return dmarc.Code == OriginResult.Pass || verdicts
+            .Where(static verdict => verdict.Code == OriginResult.Pass).SelectMany(static verdict => verdict.Properties)
+            .Any(property => property.Name is "header.d" or "smtp.mailfrom" && DomainOf(property.Value) is { } proven
+                && $".{domain}".EndsWith($".{proven}", StringComparison.Ordinal)) ? domain : null;
+    }
+
+    private static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);
+}

@@ -1,0 +1,55 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Remote.Signing;
+using MailCluster.Shared;
+using MailCluster.Shared.Learning;
+using MailCluster.Storage.Stores.Learning;
+
+namespace MailCluster.Intake.JunkControl;
+
+/// <summary>
+/// Finds the users' own verdicts on a proved sender. A verdict counts on all nodes from the commit of the user's move,
+/// because lessons that the training job has not reached yet are read here.
+/// </summary>
+internal sealed class SenderVerdicts(SenderVerdictStore store, ProfileReader profiles, TimeProvider time)
+{
+    private const int HeaderOctetsMax = 32 * 1024;
+
+    private static readonly TimeSpan UnreadAgeMax = TimeSpan.FromHours(1);
+
+    private readonly BoundedCache<BodyId, JunkSender> _senders = new(2000, UnreadAgeMax, time);
+
+    /// <returns>For each user who has a verdict, whether it is junk.</returns>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<Dictionary<MailboxId, bool>> FindAsync(
+        IEnumerable<MailboxId> users, JunkSender sender, CancellationToken cancellationToken)
+    {
+        var found = !sender.IsProved ? [] : await store.ListAsync(
+            [.. users.Select(static user => user.Value)], sender.Address, time.GetUtcNow() - UnreadAgeMax,
+            cancellationToken);
+        Dictionary<MailboxId, bool> verdicts = [];
+        foreach (var one in found.OrderByDescending(static one => one.At))
+        {
+            if (!verdicts.ContainsKey(one.User)
+                && (one.Unread is not var (body, octets) || await ReadAsync(body, octets, cancellationToken) == sender))
+            {
+                verdicts[one.User] = one.IsJunk;
+            }
+        }
+
+        return verdicts;
+    }
+
+    private async ValueTask<JunkSender> ReadAsync(BodyId body, long octets, CancellationToken cancellationToken)
+    {
+        if (!_senders.TryGet(body, out var sender)
+            && await profiles.LoadAsync(body, Math.Min(octets, HeaderOctetsMax), cancellationToken) is { } head)
+        {
+            var checks = profiles.ChecksOf(head);
+            sender = await ProfileReader.SenderOfAsync(new HeldOctets(head), checks, cancellationToken);
+            _senders.Set(body, sender);
+        }
+
+        return sender;
+    }
+}

@@ -1,0 +1,1 @@
+CREATE INDEX CONCURRENTLY junk_lesson_by_stage ON junk_lesson (stage, at, kind, mailbox);
