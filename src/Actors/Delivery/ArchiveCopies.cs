@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using System.Net;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
@@ -122,6 +125,13 @@ internal sealed class ArchiveCopies(
         return rows;
     }
 
+    /// <summary>Returns whether a copy goes to a relay host that must not archive it again.</summary>
+    public async ValueTask<bool> NeedsMarkAsync(RemoteCopy copy) =>
+        copy.Clearance?.Route is { Kind: RouteKind.RelayHost or RouteKind.ForwardToRelayHost or RouteKind.Archive } way
+        && await directory.FindHostedAsync(copy.Queue.Domain, CancellationToken.None) is { TrustedServers: not null } to
+        && (way.Kind == RouteKind.RelayHost || way.Tenant == to.Tenant)
+        && await TargetsAsync([to.Tenant]) is [var target] && await FindProblemAsync(target) is null;
+
     public void Committed(ArchivePlan plan)
     {
         plan.Events.ForEach(what => trace.Add(what));
@@ -152,6 +162,23 @@ internal sealed class ArchiveCopies(
         {
             var address = SmtpAddress.Read(row.Remote?.ForwardedBy ?? row.Envelope.Recipient);
             tenants.AddRange(await TenantsOfAsync(address, row.Mailbox == default ? [] : [row.Mailbox], []));
+        }
+
+        return ArchiveMark.IsFromClient(message.Head.Span) && IPAddress.TryParse(message.Source, out var client)
+            ? [.. tenants.Except(await TrustingAsync(message, client)), message.Origin.Tenant] : tenants;
+    }
+
+    /// <summary>Returns the tenants of the recipients whose domains trust the client as their other server.</summary>
+    private async ValueTask<List<TenantId>> TrustingAsync(AcceptedMessage message, IPAddress client)
+    {
+        List<TenantId> tenants = [];
+        foreach (var path in message.Envelope.Recipients.Select(static to => to.Path).Concat(message.ExtraRows
+            .Select(static row => SmtpAddress.Read(row.Remote?.ForwardedBy ?? row.Envelope.Recipient))))
+        {
+            if (await directory.TrustsAsync(client, path, null))
+            {
+                tenants.Add(await directory.FindTenantAsync(path, CancellationToken.None) ?? default);
+            }
         }
 
         return tenants;
@@ -187,7 +214,7 @@ internal sealed class ArchiveCopies(
         return targets;
     }
 
-    /// <summary>A local copy goes to the user's own mailbox, whatever the user's forwarding or status is.</summary>
+    /// <summary>A local copy goes to the user's own mailbox, despite forwarding or a suspension.</summary>
     private async ValueTask<(MailboxId Mailbox, string? Problem)> ResolveAsync(ArchiveTarget target)
     {
         if (target.IsRemote && !await directory.IsOursAsync(DomainOf(target.Address), CancellationToken.None))
@@ -195,9 +222,15 @@ internal sealed class ArchiveCopies(
             return (default, null);
         }
 
-        return await directory.FindLoginAsync(target.Address, CancellationToken.None) is { } user
-            && user.Tenant == target.Tenant
-            ? (user.Id.Mailbox, null) : (default, $"{target.Address} is not a user of the tenant");
+        if (await directory.FindLoginAsync(target.Address, CancellationToken.None) is not { } user
+            || user.Tenant != target.Tenant)
+        {
+            return (default, $"{target.Address} is not a user of the tenant");
+        }
+
+        var isRelayed = !user.Allows(MailboxAction.Archive)
+            && await directory.FindHostedAsync(user.DomainName, CancellationToken.None) is { Relay: not null };
+        return (isRelayed ? default : user.Id.Mailbox, null);
     }
 
     private SpoolRow RowOf(SpoolRow original, ArchiveTarget target, MailboxId mailbox, bool requiresTls)

@@ -75,7 +75,14 @@ internal sealed class SpoolSender(
                 return await ParkAsync(mailbox, rows, guard);
             }
 
-            if (Features is not null && await Features.Held.ContainsAsync(mailbox))
+            var isHeld = Features is not null && await Features.Held.ContainsAsync(mailbox);
+            if (Features is not null && (isHeld || rows.Any(static row => row.LastError == HeldMailboxes.Reason))
+                && await Features.Rerouting.ToRelayHostAsync(rows, guard, spool))
+            {
+                return new(mailbox, VisitEnd.More, TimeSpan.Zero);
+            }
+
+            if (isHeld)
             {
                 return await HoldAsync(mailbox, rows, guard);
             }
@@ -114,11 +121,26 @@ internal sealed class SpoolSender(
         MailboxId mailbox, ImmutableArray<SpoolRow> rows, ShardEpoch guard)
     {
         var now = time.GetUtcNow();
-        var noted = rows.RemoveAll(row => row.Attempts > 0 && now - row.Queued < options.Lifetime);
-        return noted.IsEmpty
-            ? new(mailbox, VisitEnd.Failed, options.SweepInterval)
-            : await DeferAsync(mailbox, noted, HeldMailboxes.Reason, guard);
+        var noted = rows.RemoveAll(
+            row => row.LastError == HeldMailboxes.Reason && !IsOver(row, HeldMailboxes.Reason, now));
+        if (!noted.IsEmpty)
+        {
+            return await DeferAsync(mailbox, noted, HeldMailboxes.Reason, guard);
+        }
+
+        if (rows.Length == options.VisitRowsMax && rows.All(Rerouting.StaysHere))
+        {
+            // These rows go to the back, or else the ones behind them would be neither routed again nor bounced.
+            await NoteAsync(
+                [.. rows.Select(row => new StoreOperation.DeferSpooled(row.Id, row.Attempts, now, row.LastError))],
+                guard);
+        }
+
+        return new(mailbox, VisitEnd.Failed, options.SweepInterval);
     }
+
+    private bool IsOver(SpoolRow row, string error, DateTimeOffset now) =>
+        now - row.Queued >= options.Lifetime && !(error == HeldMailboxes.Reason && Rerouting.StaysHere(row));
 
     /// <summary>Returns the result for a mailbox that another node owns and delivers to.</summary>
     private SpoolProtocol.Visited OwnedByOtherNode(MailboxId mailbox) =>
@@ -309,7 +331,7 @@ internal sealed class SpoolSender(
         {
             var row = rows[i];
             var backoff = options.BackoffAfter(row.Attempts + 1);
-            var isOver = now - row.Queued >= options.Lifetime;
+            var isOver = IsOver(row, error, now);
             notes[i] = new StoreOperation.DeferSpooled(row.Id, row.Attempts + 1, isOver ? null : now + backoff, error);
             soonest = backoff < soonest ? backoff : soonest;
             if (isOver)

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 
@@ -31,7 +32,10 @@ public sealed record QuotaPolicy
 
 /// <param name="Address">Address of the mailbox's user.</param>
 /// <param name="Total">The tenant's total quota, or null if it has none.</param>
-public sealed record MailboxQuota(string Address, EffectiveLimits Limits, TenantTotal? Total = null);
+public sealed record MailboxQuota(string Address, EffectiveLimits Limits, TenantTotal? Total = null)
+{
+    internal MoveState Move { get; init; }
+}
 
 /// <summary>
 /// Checks whether mailboxes have room. Limits are kept in a bounded cache. Usage is read from the store's counter each
@@ -86,7 +90,8 @@ public sealed class MailboxQuotas : IDisposable
 
     internal MailboxQuota? Fill(MailboxId mailbox, LimitLevels? levels, long version)
     {
-        var quota = levels is null ? null : new MailboxQuota(levels.Name, Of(levels), levels.Total);
+        var quota = levels is null ? null
+            : new MailboxQuota(levels.Name, Of(levels), levels.Total) { Move = levels.Move };
         _quotas.Set(mailbox, quota, version);
         return quota;
     }

@@ -2,6 +2,7 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Mailboxes;
@@ -73,7 +74,8 @@ internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, Mailb
             (quota, _reading) = (notices!.Quotas.Held(mailbox) ?? quota, null);
         }
 
-        return !IsMarked && octets >= quota?.Limits.WarningOctets;
+        return !IsMarked && octets >= quota?.Limits.WarningOctets
+            && MailboxRules.Allows(MailboxAction.WarnOfQuota, quota.Move);
     }
 
     /// <summary>Composes the quota warning; call it only when <see cref="IsDue"/> is true.</summary>

@@ -138,6 +138,12 @@ public sealed class RetentionSweep : IAsyncDisposable
         {
             expired = await _store.ListExpiredAsync(
                 candidate.Mailbox, candidate.Before, _options.BatchMessages, cancellationToken);
+            if (expired is { Numbers.IsEmpty: true, LastNumber.Value: 0 })
+            {
+                // The mailbox is gone or closed. Its oldest date stays, so that a later sweep examines it again.
+                return gone;
+            }
+
             try
             {
                 if (!await _maildrops.DeleteAsync(candidate.Mailbox, expired.Numbers, cancellationToken))

@@ -458,6 +458,12 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 return await _dependencies.Dispatcher.ReportFailedAsync(queue, rows);
             }
 
+            rows = await _dependencies.Dispatcher.RerouteAsync(rows);
+            if (rows.IsEmpty)
+            {
+                return SendEnd.Deferred.Instance;
+            }
+
             if (routeFailure is not null)
             {
                 return await _dependencies.Dispatcher.DeferAsync(rows, routeFailure.Host, routeFailure.Reply);

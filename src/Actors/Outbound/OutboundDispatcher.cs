@@ -8,6 +8,7 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
@@ -33,6 +34,7 @@ internal sealed class OutboundDispatcher(
     TimeProvider time,
     OutboundMetrics metrics,
     MailTrace? trace,
+    DeliveryFeatures? features,
     ILogger log)
 {
     /// <summary>The number of attempts, half a second apart, to record a delivery while the store is down.</summary>
@@ -64,6 +66,20 @@ internal sealed class OutboundDispatcher(
 
     /// <summary>In a trial restore, all rows stay in the queue as they are.</summary>
     public TrialRestore? Trial { get; init; }
+
+    /// <summary>Takes back the rows of users who have left the relay host, and returns the others.</summary>
+    public async ValueTask<ImmutableArray<SpoolRow>> RerouteAsync(ImmutableArray<SpoolRow> rows)
+    {
+        if (features is not null && Trial is not { IsOn: true } && GuardOf(rows[0].Remote!.Queue.Domain) is { } guard)
+        {
+            foreach (var row in rows)
+            {
+                rows = await features.Rerouting.FromRelayHostAsync(row, guard, committed) ? rows.Remove(row) : rows;
+            }
+        }
+
+        return rows;
+    }
 
     /// <summary>Defers or drops the rows that a suspension or a forwarding budget stops (invariant I13).</summary>
     /// <param name="rows">Copies of one message from one queue, with the same clearance.</param>
@@ -183,11 +199,17 @@ internal sealed class OutboundDispatcher(
                     sender, alias[(alias.LastIndexOf('@') + 1)..], time.GetUtcNow(), leaving);
             }
 
-            end = await transport.SendAsync(TransferOf(queue, rows, sender, clearance), leaving);
+            var transfer = TransferOf(queue, rows, sender, clearance);
+            if (features is not null && await features.Archive.NeedsMarkAsync(rows[0].Remote!))
+            {
+                transfer = transfer with { Traits = transfer.Traits | MessageTraits.Archived };
+            }
+
+            end = await transport.SendAsync(transfer, leaving);
             if (sender.Length > 0 && sender != rows[0].Envelope.Sender
                 && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
             {
-                end = await transport.SendAsync(TransferOf(queue, rows, shorter, clearance), leaving);
+                end = await transport.SendAsync(transfer with { Sender = shorter }, leaving);
             }
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
@@ -255,6 +277,13 @@ internal sealed class OutboundDispatcher(
         OutboundLog.Resting(log, domain, unreachable.Host, unreachable.Reply.ToString(), next);
         await CommitAsync(guard, [new StoreOperation.NoteTrouble(new DomainTrouble(
             domain, attempts, before?.Since ?? now, next, unreachable.Host, unreachable.Reply.ToString()))]);
+
+        // No further row is tried during the backoff, but those of users who are here need no relay host.
+        await foreach (var row in features?.Rerouting.ListMisroutedAsync(domain) ?? AsyncEnumerable.Empty<SpoolRow>())
+        {
+            _ = _inTransfer.Contains(row) ? [] : await RerouteAsync([row]);
+        }
+
         await ReportLateAsync(domain, now - options.Lifetime, SpoolMarks.None, unreachable, isOver: true);
         if (options.DelayNotice > TimeSpan.Zero)
         {

@@ -73,7 +73,7 @@ public sealed class OutboundMail
         var pools = remote as PolicyTransport;
         _dispatcher = new OutboundDispatcher(
             remote, store, committer, reports, failures, senders, standings, spool.Committed, owners, options, time,
-            metrics, trace, logger)
+            metrics, trace, spool.Features, logger)
         {
             Budgets = budgets,
             Trial = trial,

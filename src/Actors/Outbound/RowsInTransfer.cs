@@ -31,6 +31,14 @@ internal sealed class RowsInTransfer
         }
     }
 
+    public bool Contains(SpoolRow row)
+    {
+        lock (_gate)
+        {
+            return _rows.ContainsKey(row.Id.Value);
+        }
+    }
+
     /// <summary>Returns the rows of these shards, ordered by id.</summary>
     public List<SpoolRow> Of(IReadOnlySet<int> shards)
     {

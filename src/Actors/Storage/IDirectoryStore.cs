@@ -85,10 +85,12 @@ public sealed record AccountRecord(
     internal MoveState Move { get; init; }
 
     /// <summary>The user's mail goes to the domain's relay host, if it has one.</summary>
-    internal bool IsAtRelayHost => Move is MoveState.Moving or MoveState.Away;
+    internal bool IsAtRelayHost => Allows(MailboxAction.Relay);
 
     /// <summary>A move has closed the mailbox, so that no client sees or changes an incomplete copy.</summary>
-    internal bool IsClosed => Move is MoveState.Moving or MoveState.Held or MoveState.Away;
+    internal bool IsClosed => !MailboxRules.Allows(MailboxAction.Open, Move);
+
+    internal bool Allows(MailboxAction action) => MailboxRules.Allows(action, Move, Suspended);
 
     internal bool HasSecondFactor { get; init; }
 

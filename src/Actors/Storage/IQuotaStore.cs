@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Actors.Storage;
@@ -26,7 +27,10 @@ public abstract record LimitTarget
 /// <param name="Total">The total quota of the mailbox's tenant, or null if it has none.</param>
 public sealed record LimitLevels(
     string Name, MailboxLimits Tenant, MailboxLimits Domain, MailboxLimits Mailbox, MailboxId? Id,
-    TenantTotal? Total = null);
+    TenantTotal? Total = null)
+{
+    internal MoveState Move { get; init; }
+}
 
 /// <param name="Octets">The limit on the combined size of all the tenant's mailboxes.</param>
 public sealed record TenantTotal(TenantId Tenant, long Octets);

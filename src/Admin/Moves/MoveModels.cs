@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.Moves;
 

@@ -2,15 +2,20 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Queue;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Moves;
 
 /// <summary>Changes the state of users who move between servers. Like an import, it is the host's work.</summary>
 internal sealed class MoveOperations(
-    CallerDirectory lookup, IMailStore store, MoveStore moves, Spool spool, ClusterUpgrade upgrade)
+    CallerDirectory lookup, IMailStore store, MoveStore moves, Spool spool, ClusterUpgrade upgrade, Rerouting rerouting,
+    QueueWrites queue, DomainSettingStore domains)
 {
     public const int UsersMax = 1000;
+
+    private const int RowsPerCommit = 200;
 
     public Task<Outcome<MoveView>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeHost, address, cancel).RunAsync<MoveView>(async user =>
@@ -107,5 +112,16 @@ internal sealed class MoveOperations(
         }
 
         spool.Wake([.. users.Select(static user => user.Id.Mailbox)]);
+        foreach (var user in users.Where(static user => user.IsAtRelayHost).DistinctBy(static user => user.Domain))
+        {
+            // The queue routes a row again when it becomes due.
+            if (await domains.CountRelayedAsync(new(user.Domain, user.Tenant, user.DomainName), cancel) > 0)
+            {
+                await foreach (var rows in rerouting.ListMisroutedAsync(user.DomainName).Chunk(RowsPerCommit))
+                {
+                    await queue.MakeDueAsync(caller, [.. rows]);
+                }
+            }
+        }
     }
 }

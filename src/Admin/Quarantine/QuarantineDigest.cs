@@ -7,6 +7,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Stores;
 using MimeKit;
@@ -52,7 +53,7 @@ internal sealed class QuarantineDigest(
         foreach (var (mailbox, sent) in
             await digests.FilterAsync(mailboxes, time.GetUtcNow() - s_pause, cancellationToken))
         {
-            if (await owners.FindAsync(mailbox) is { Suspended: false } user)
+            if (await owners.FindAsync(mailbox) is { } user && user.Allows(MailboxAction.SendDigest))
             {
                 await SendAsync(user, sent, cancellationToken);
             }

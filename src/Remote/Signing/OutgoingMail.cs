@@ -1,3 +1,4 @@
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -124,6 +125,8 @@ public sealed class OutgoingMail : IOutgoingMail
             var kind = KindOf(transfer, abilities, reading, isBinary);
             var first = transfer.ForwardedBy is { } forwardedBy
                 ? (byte[])[.. ForwardLoop.Field(forwardedBy), .. reading.Signatures.Span] : reading.Signatures;
+            first = transfer.Traits.HasFlag(MessageTraits.Archived)
+                ? (byte[])[.. ArchiveMark.Field, .. first.Span] : first;
             return new(
                 new PrecededOctets(first, message, reading.Start), kind,
                 isUtf8 && abilities.TakesSmtpUtf8 && reading.HasNonAsciiHeader)

@@ -51,6 +51,9 @@ public enum MessageTraits
 
     /// <summary>The topmost X-Junk-Score field is this server's. The flag is not kept after delivery.</summary>
     Scored = 2048,
+
+    /// <summary>The transfer tells the relay host that the archive has the message. It is not stored.</summary>
+    Archived = 4096,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Stores;
@@ -29,10 +30,11 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
         "SELECT id, folded FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
 
     // Within a folder, numbers ascend with the UIDs.
-    private const string Folders =
+    private static readonly string Folders =
         "SELECT f.mailbox, f.id, lower(f.special_use), (SELECT m.number FROM message m WHERE m.mailbox = f.mailbox "
         + "AND m.folder = f.id AND m.removed IS NULL ORDER BY m.uid LIMIT 1) FROM folder f "
-        + "WHERE f.mailbox = ANY ($1) AND lower(f.special_use) IN ($2, $3) AND f.messages > 0";
+        + "WHERE f.mailbox = ANY ($1) AND lower(f.special_use) IN ($2, $3) AND f.messages > 0 AND "
+        + MailboxRuleSql.Allows(MailboxAction.ExpireTrashAndJunk, "f.mailbox");
 
     private const string Messages =
         "SELECT number, octets FROM message WHERE mailbox = $1 AND folder = $2 AND removed IS NULL "

@@ -3,6 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -57,7 +58,8 @@ internal sealed class MoveStore : IDisposable
         await _engine.ReadAsync(
             session => session.NumberAsync(
                 "SELECT count(*) FROM account a JOIN user_move m ON m.mailbox = a.id "
-                + "WHERE a.domain = $1 AND m.state IN (1, 4)", domain.Value),
+                + $"WHERE a.domain = $1 AND m.state IN ({MailboxRuleSql.States(MailboxAction.Relay, true)})",
+                domain.Value),
             cancellationToken).ConfigureAwait(false) ?? 0;
 
     public void Dispose() => _engine.LimitsChanged -= _held.Clear;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -11,9 +12,12 @@ internal sealed record OwnerQuery(string Any, string Filter)
     public static readonly OwnerQuery Archives = Of("tenant_archive", "tenant");
     public static readonly OwnerQuery JunkOptOuts = Of("tenant_junk_opt_out", "tenant");
     public static readonly OwnerQuery Subjects = Of("tenant_trace", "tenant");
-    public static readonly OwnerQuery Moves = Of("user_move", "mailbox", "state IN (1, 2)");
     public static readonly OwnerQuery ComplaintHolds = Of("complaint_hold", "account", "is_held = 1");
     public static readonly OwnerQuery TenantScripts = Of("sieve_script", "tenant", "mailbox = 0 AND is_active = 1");
+
+    /// <summary>The index user_move_closed has the same condition.</summary>
+    public static readonly OwnerQuery Moves =
+        Of("user_move", "mailbox", $"state IN ({MailboxRuleSql.States(MailboxAction.Deliver, false)})");
 
     public static readonly OwnerQuery UserScripts = new(
         "SELECT min(mailbox) FROM sieve_script WHERE mailbox > 0 AND is_active = 1",

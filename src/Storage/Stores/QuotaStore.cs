@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
@@ -26,7 +27,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
 
     private const string FindAccount =
         $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
-        + "t.id, t.total_octets FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
+        + "t.id, t.total_octets, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id) "
+        + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
 
     private const string SetLimits = " SET storage_octets = $1, warning_percent = $2, retention_days = $3 WHERE ";
 
@@ -118,7 +120,10 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
 
     public static LimitLevels AccountLevels(ISqlRow row) => new(
         row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
-        row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)));
+        row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)))
+    {
+        Move = (MoveState)(row.NumberOrNull(13) ?? 0),
+    };
 
     private static MailboxLimits Limits(ISqlRow row, int first) =>
         new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
@@ -27,6 +28,10 @@ internal static class RetentionReads
 
     private const string OfInbox = " FROM message WHERE mailbox = $1 AND folder = 1 AND removed IS NULL AND ";
 
+    /// <summary>Finds nothing for a closed mailbox, so a move also stops a sweep that has begun.</summary>
+    private static readonly string LastNumber = "SELECT last_number FROM folder WHERE mailbox = $1 AND id = 1 AND "
+        + MailboxRuleSql.Allows(MailboxAction.Expire, "$1");
+
     public static async ValueTask<RetentionPage> ListAsync(
         ISqlSession session, MailboxId after, int? presetDays, DateTimeOffset now, int limit)
     {
@@ -50,8 +55,12 @@ internal static class RetentionReads
         ISqlSession session, MailboxId mailbox, DateTimeOffset before, int limit)
     {
         // The number is read first, so a message that arrives between the reads has a higher one.
-        var lastNumber = await session.NumberAsync(
-            "SELECT last_number FROM folder WHERE mailbox = $1 AND id = 1", mailbox.Value).ConfigureAwait(false);
+        var lastNumber = await session.NumberAsync(LastNumber, mailbox.Value).ConfigureAwait(false);
+        if (lastNumber is null)
+        {
+            return new([], true, null, default);
+        }
+
         var numbers = await session.ListAsync(
             ListExpired, static row => new MessageNumber(row.Number(0)), mailbox.Value,
             before.ToUnixTimeMilliseconds(), limit + 1L).ConfigureAwait(false);
@@ -62,7 +71,7 @@ internal static class RetentionReads
         return new(
             isAll ? numbers : numbers[..limit], isAll,
             oldest is { } date ? DateTimeOffset.FromUnixTimeMilliseconds(date) : null,
-            new MessageNumber(lastNumber ?? 0));
+            new MessageNumber(lastNumber.Value));
     }
 
     /// <summary>

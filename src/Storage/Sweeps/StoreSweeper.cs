@@ -1,4 +1,5 @@
 using MailCluster.Actors.Jobs;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Bodies;
 using Microsoft.Extensions.Logging;
 
@@ -14,9 +15,10 @@ internal sealed class StoreSweeper
         "DELETE FROM message WHERE (mailbox, number) IN (SELECT mailbox, number FROM message WHERE removed <= $1 "
         + "ORDER BY removed LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING body, removed";
 
-    private const string DeleteImportMarks =
+    private static readonly string DeleteImportMarks =
         "DELETE FROM import_mark WHERE (mailbox, source) IN "
-        + "(SELECT mailbox, source FROM import_mark WHERE since <= $1 ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED)";
+        + "(SELECT mailbox, source FROM import_mark i WHERE since <= $1 AND "
+        + $"{MailboxRuleSql.Allows(MailboxAction.Expire, "i.mailbox")} ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED)";
 
     private readonly List<Job> _jobs = [];
     private readonly SealedBodyStore _bodies;

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 using static System.FormattableString;
@@ -30,8 +31,8 @@ internal sealed class ImportGate(ISqlSession session, ImportLedger ledger, Impor
 
     /// <summary>Selects users who show that a tenant or a domain is in use. A moving user works elsewhere.</summary>
     private string Users => "SELECT a.id FROM account a WHERE lower(a.local_part) <> 'postmaster' AND "
-        + (!export.IsMove ? "" : "a.removed IS NULL AND NOT EXISTS "
-            + "(SELECT 1 FROM user_move v WHERE v.mailbox = a.id AND v.state IN (1, 2)) AND ");
+        + (!export.IsMove ? "" : "a.removed IS NULL AND NOT "
+            + $"{MailboxRuleSql.Allows(MailboxAction.Overwrite, "a.id")} AND ");
 
     /// <summary>Finds out whether the domains are in use, before users are added. Unused ones count as new.</summary>
     /// <param name="domains">The record is null if the domain does not exist.</param>

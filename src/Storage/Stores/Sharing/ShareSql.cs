@@ -31,7 +31,7 @@ internal static class ShareSql
 
     public const string OwnerAddress = "o.local_part || '@' || d.name";
 
-    /// <summary>The bits of the owner's AccountState. The states of a move are those of MoveState.</summary>
+    /// <summary>The bits of the owner's AccountState. A test compares the states with MailboxRules.</summary>
     public const string OwnerState =
         $"{OwnerSwitchesOff} "
         + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "

@@ -1,4 +1,4 @@
-namespace MailCluster.Actors.Storage;
+namespace MailCluster.Shared.Accounts;
 
 /// <summary>How far a user's move from or to another server has got. The numbers are stored.</summary>
 internal enum MoveState
@@ -14,6 +14,6 @@ internal enum MoveState
     /// <summary>The user works here, so the old server's mailbox is out of date.</summary>
     Finished = 3,
 
-    /// <summary>The user has left for the relay host. Mail that was accepted earlier is still delivered here.</summary>
+    /// <summary>The user has left for the relay host. Deliveries that are under way still end here.</summary>
     Away = 4,
 }

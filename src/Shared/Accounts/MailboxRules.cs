@@ -1,0 +1,53 @@
+namespace MailCluster.Shared.Accounts;
+
+/// <summary>Something that can happen to a mailbox.</summary>
+internal enum MailboxAction
+{
+    /// <summary>A client reads or changes it.</summary>
+    Open,
+
+    /// <summary>The queue delivers mail that has been accepted. Otherwise that mail waits.</summary>
+    Deliver,
+
+    /// <summary>Its mail goes to the domain's relay host, if there is one.</summary>
+    Relay,
+
+    /// <summary>The tenant's archive copies are queued for it. Otherwise they go to the relay host.</summary>
+    Archive,
+
+    /// <summary>Retention removes its messages, and its import marks expire.</summary>
+    Expire,
+
+    ExpireTrashAndJunk,
+
+    /// <summary>It gets the quota warning, which takes a UID without passing the queue.</summary>
+    WarnOfQuota,
+
+    SendDigest,
+
+    /// <summary>A move replaces its settings and collections with those of the old server.</summary>
+    Overwrite,
+}
+
+/// <summary>Says what may happen to a mailbox in its state. Logins, jobs, the queue and the archive ask here.</summary>
+internal static class MailboxRules
+{
+    /// <param name="isSuspended">The user or the tenant is suspended.</param>
+    public static bool Allows(MailboxAction action, MoveState move, bool isSuspended = false)
+    {
+        var worksHere = move is MoveState.None or MoveState.Finished;
+        var isBeingFilled = move is MoveState.Moving or MoveState.Held;
+        return action switch
+        {
+            // A suspended user cannot rescue a message from Trash, Junk or the quarantine.
+            MailboxAction.Open or MailboxAction.ExpireTrashAndJunk or MailboxAction.SendDigest =>
+                worksHere && !isSuspended,
+            MailboxAction.Expire or MailboxAction.WarnOfQuota => worksHere,
+            MailboxAction.Deliver => !isBeingFilled,
+            MailboxAction.Relay => move is MoveState.Moving or MoveState.Away,
+            MailboxAction.Archive => move != MoveState.Away,
+            MailboxAction.Overwrite => isBeingFilled,
+            _ => throw new ArgumentOutOfRangeException(nameof(action)),
+        };
+    }
+}
