@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Moves a tenant from a cluster to another server with the commands of docs/moving.md, under load.</summary>
+/// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/moving.md, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "imports")]
 public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDisposable
@@ -49,10 +49,8 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
     {
         Tool.Require("mbsync");
         using NodeCluster old = NodeCluster.Start(2, Users, Configure, isLoopback: true);
-        NodeSettings settings = new(_workplace) { SeedUsers = 0 };
-        Configure(settings);
-        settings.Root["Node"]!["Name"] = "mx.new.test";
-        using Node node = Node.Start(settings);
+        using NodeCluster target = NodeCluster.Start(1, 0, ConfigureTarget, isLoopback: true);
+        (Node node, NodeSettings settings) = (target[1], target.Settings(1));
         ManualSteps manual = ManualFor(old, node);
         old[1].Deliver(Users, "Subject: before\r\n\r\ntext\r\n");
         Mbsync mbsync = new(_workplace.File("mbsync"), old[1].Endpoint("imaps"), CertificateOf(old.Settings(1)), Users);
@@ -97,7 +95,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
             _workplace.File("ledger"), new() { Pop3 = node.Pop3 }, TimeSpan.FromSeconds(30),
             TestContext.Current.CancellationToken);
         Assert.True(verdict.IsGreen, string.Join('\n', verdict.Findings.Select(finding => finding.Text)));
-        Assert.Equal(Users + 2, Closed().Count(report));
+        Assert.Equal(Users + 3, Closed().Count(report));
         Assert.All(Closed().Matches(report), match => Assert.InRange(
             double.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture), 0, 59));
 
@@ -121,7 +119,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         old.Admin("shared-mailbox", "add-member", Team, Node.User(1));
     }
 
-    /// <summary>The new server has only the users of the export, so it cannot grant the last right.</summary>
+    /// <summary>The last right is for a user whom the export does not have.</summary>
     private static void ChangeShares(Node old)
     {
         old.Admin("share", "remove", Node.User(Users), Node.User(1), "--folder", "INBOX");
@@ -137,7 +135,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         Assert.Contains("\"lri\"", received, StringComparison.Ordinal);
         Assert.Equal(old.Admin("share", "list", Node.User(1), "--received", "--json"), received);
         Assert.Contains($"Share ended: INBOX with {Node.User(1)}", report, StringComparison.Ordinal);
-        Assert.Contains("new@example.test on Work were not carried over", report, StringComparison.Ordinal);
+        Assert.Contains("Share: Work with new@example.test", report, StringComparison.Ordinal);
     }
 
     /// <summary>Asserts that the messages that a client can have seen on both servers kept their ids.</summary>
@@ -194,6 +192,12 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
     {
         ImapNode.Configure(settings);
         _hosts.Connect(settings);
+    }
+
+    private void ConfigureTarget(NodeSettings settings)
+    {
+        Configure(settings);
+        settings.Root["Node"]!["Name"] = "mx.new.test";
     }
 
     [GeneratedRegex(@"it was closed for ([\d.]+) s")]

@@ -6,6 +6,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;

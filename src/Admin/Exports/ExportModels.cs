@@ -75,5 +75,6 @@ internal sealed record ExportSummary(string Format, DateTimeOffset Started, long
 [JsonSerializable(typeof(SettingsImport))]
 [JsonSerializable(typeof(SettingsImportView))]
 [JsonSerializable(typeof(List<SettingsEntry>))]
+[JsonSerializable(typeof(TenantRoster))]
 [JsonSerializable(typeof(Stream))]
 internal sealed partial class ExportJson : JsonSerializerContext;

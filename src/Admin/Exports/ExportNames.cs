@@ -12,6 +12,7 @@ internal static class ExportNames
     public const string Summary = "export.json";
     public const string Users = "users.csv";
     public const string Aliases = "aliases.csv";
+    public const string Ids = "ids.json";
     public const string Mail = "mail";
     public const string Collections = "collections";
 

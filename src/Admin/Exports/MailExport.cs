@@ -60,6 +60,13 @@ internal sealed class MailExport(
         var tar = new TarWriter(output, TarEntryFormat.Gnu, leaveOpen: true);
         var archive = new ExportArchive(tar, started, cancellationToken);
         var bodies = new ExportedBodies(store.Bodies, cancellationToken);
+        if (IsTenant)
+        {
+            var roster = await settingsStore.ReadRosterAsync(plan.Tenant, cancellationToken);
+            await archive.AddLinesAsync(
+                ExportNames.Ids, [JsonSerializer.Serialize(roster, ExportJson.Default.TenantRoster)]);
+        }
+
         await archive.AddFileAsync(ExportNames.Users, await TextAsync(UserRowsAsync(cancellationToken)));
         await archive.AddFileAsync(ExportNames.Aliases, await TextAsync(AliasRowsAsync(cancellationToken)));
         var key = plan.Passphrase is null ? null : ExportKey.Create(plan.Passphrase);

@@ -3,6 +3,7 @@ using System.Text.Json;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Directories;
@@ -13,6 +14,7 @@ using MailCluster.Admin.Sending;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Sharing;
+using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Stores;
 
@@ -47,6 +49,9 @@ internal static class SettingChecks
             "annotation" => Annotation.Normalize(row["name"], isPrefix: false) == row["name"]
                 && Annotation.IsWritable(row["name"], isOfServer: row["folder"].Length == 0),
             "tenant_archive" => MailAddressText.TrySplitNew(row["address"], false, out _, out _, out _),
+            FileSettings.Scripts => SieveScript.IsName(row["name"]),
+            FileSettings.AliasTargets => RecipientRoutes.PathOf(row["target"]) is not null
+                && (!row.TryGetValue("local_part", out var alias) || MailAddressText.LocalPartFault(alias) is null),
             "send_as" => MailAddressText.TrySplit(row["address"], out _, out _, out _),
             "account_sending" => IsSending(SendingLevel.User, row["name"], row["value"]),
             "tenant_sending" => IsSending(SendingLevel.Tenant, row["name"], row["value"]),

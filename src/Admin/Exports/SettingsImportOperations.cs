@@ -64,11 +64,13 @@ internal sealed class SettingsImportOperations(
         : ExportFields.Check(import.Export);
 
     /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
-    private static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
+    public static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
         ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot import with --trust."));
 
-    private static UserSwitches SwitchedOffBy(SettingsImport import) => import.Entries
-        .SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows)
+    private static UserSwitches SwitchedOffBy(SettingsImport import) =>
+        SwitchedOffBy(import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows));
+
+    public static UserSwitches SwitchedOffBy(IEnumerable<SavedRow> rows) => rows
         .Aggregate(UserSwitches.None, static (all, row) =>
             Enum.TryParse<UserSwitches>(row.GetValueOrDefault("switches_off"), out var off) ? all | off : all);
 }

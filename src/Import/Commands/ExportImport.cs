@@ -8,6 +8,7 @@ using MailCluster.Admin.Sieve;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
+using MailCluster.Import.Moves;
 using MailCluster.Import.Users;
 using MailCluster.Shared.Text;
 using static System.FormattableString;
@@ -36,6 +37,8 @@ internal sealed class ExportImport(
         var (owner, id) = (tenant ?? summary.Tenant, Invariant($"{summary.Started:O}"));
         var isNew = owner is not null && await client.FindAsync(
             $"tenants/{AdminClient.Escape(owner)}", TenantJson.Default.TenantView, cancellationToken) is null;
+        var start = StartsMove && !isDryRun && owner is not null
+            ? await new ClusterStart(client, root, owner, cancellationToken).BeginAsync() : null;
 
         // If the export names its tenant, no row of users.csv can choose another one.
         var (users, domains) = await ImportUsersAsync(owner, id, iterations);
@@ -74,6 +77,11 @@ internal sealed class ExportImport(
         {
             Warn($"the settings were not imported, because the tenant {owner} exists. If the export is really that "
                 + "tenant's, repeat the import with --tenant.");
+        }
+
+        if (start is not null)
+        {
+            (await start.EndAsync(isTrusted, domains))?.Save(root);
         }
 
         var skipped = await ImportMailAsync(StartsMove ? [] : users, summary.Format == ExportSummary.Mbox);

@@ -122,6 +122,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
             using var other = ConnectToCluster(arguments);
             var source = arguments.GetValue(_imap) is null
                 ? FilesOf(client, other, arguments) : ImapOf(client, access, arguments);
+            await source.PrepareAsync(arguments.GetValue(_finish), arguments.GetValue(_dryRun), cancellationToken);
             MovedMailbox[] mailboxes =
             [
                 .. (await selection.FindAsync(client, arguments, cancellationToken))
@@ -163,6 +164,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
             screen.Done(mailbox);
         });
         screen.Report();
+        var uncarried = plan.Finishes ? await source.CompleteAsync() : [];
         if (Array.FindAll(mailboxes, static each => each.Problem is not null) is [_, ..] failed)
         {
             throw new CommandException(
@@ -170,6 +172,13 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
                 Invariant($"{failed.Length} of {mailboxes.Length} mailboxes are incomplete, such as ")
                 + $"{string.Join(", ", failed.Take(10).Select(static each => each.Mailbox))}. "
                 + "Correct the cause and repeat the command; it resumes where it stopped.");
+        }
+
+        if (uncarried.Count > 0)
+        {
+            throw new CommandException(
+                ExitCode.Refused,
+                "Some changes of the old cluster were not carried; see the warnings. Correct the cause and repeat.");
         }
     }
 

@@ -1,25 +1,31 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Sessions;
-using MailCluster.Import.Commands;
 
 namespace MailCluster.Import.Moves;
 
 /// <summary>Another MailCluster. Each pass updates the mailbox in an export of the tenant, and imports that.</summary>
-/// <param name="log">Receives the results of importing calendars and contacts.</param>
+/// <param name="log">Receives the changes of users and settings.</param>
 internal sealed class ClusterMoveSource(
     AdminClient client, AdminClient source, string export, Terminal log, TimeProvider time) : IMoveSource
 {
     private static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    private readonly ClusterChanges _changes = new(client, source, export, log.Error);
+
     public bool CanClose => true;
 
-    public string NameOf(string address) => new ExportedMailbox(export, address).Maildir;
+    public string NameOf(string address) => MailboxOf(address).Maildir;
+
+    public Task PrepareAsync(bool finishes, bool isDryRun, CancellationToken cancellationToken) =>
+        _changes.PrepareAsync(finishes, isDryRun, cancellationToken);
+
+    public Task<List<string>> CompleteAsync() => _changes.CompleteAsync();
 
     public async Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken)
     {
-        var mailbox = new ExportedMailbox(export, report.Mailbox);
+        var mailbox = MailboxOf(report.Mailbox);
         var view = await MoveCommand.GetAsync(source, report.Mailbox, cancellationToken);
         var here = await MoveCommand.GetAsync(client, report.Mailbox, cancellationToken);
 
@@ -29,6 +35,12 @@ internal sealed class ClusterMoveSource(
         {
             throw new SourceFault(
                 $"The user's state is {here.State} here and {view.State} at --cluster. It must be moving here only.");
+        }
+
+        await _changes.RequireSameUserAsync(report.Mailbox, cancellationToken);
+        if (here.State == MoveNames.Moving && !report.DryRun)
+        {
+            await _changes.RefreshUserAsync(report.Mailbox, cancellationToken);
         }
 
         for (var attempt = 1; ; attempt++)
@@ -81,13 +93,8 @@ internal sealed class ClusterMoveSource(
     public Task ReopenAsync(string address, CancellationToken cancellationToken) =>
         MoveCommand.SetAsync(source, MoveNames.None, [address], false, cancellationToken);
 
-    public async Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken)
-    {
-        var mailbox = new ExportedMailbox(export, report.Mailbox);
-        report.Scripts.AddRange(await ScriptImport.RunAsync(
-            client, new(report.Mailbox), ScriptFiles.OfExport(mailbox.Scripts), isDryRun: false, cancellationToken));
-        ImportCollectionCommand.Refuse(await ImportCollectionCommand.ImportExportedAsync(
-            client, log, mailbox.Collections, report.Mailbox, withItems: true, cancellationToken));
-        await new ClusterShares(client, source, report).RunAsync(cancellationToken);
-    }
+    public Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken) =>
+        _changes.CarryUserAsync(report, cancellationToken);
+
+    private ExportedMailbox MailboxOf(string address) => new(export, address, _changes.ExportedAs(address));
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Import.Moves;
@@ -8,18 +9,12 @@ namespace MailCluster.Import.Moves;
 /// <summary>
 /// One mailbox in the directory of an export. Updating it downloads only the messages that it does not have yet.
 /// </summary>
-internal sealed class ExportedMailbox(string root, string address)
+/// <param name="exported">The address under which the export has the mailbox, which a rename does not change.</param>
+internal sealed class ExportedMailbox(string root, string address, string exported)
 {
-    private readonly string _name = address[..address.LastIndexOf('@')];
-    private readonly string _domain = DomainName.Fold(address[(address.LastIndexOf('@') + 1)..]);
+    public string Maildir => Path.Combine(root, PathsOf(exported)[0]);
 
-    public string Maildir => Path.Combine(root, Mail);
-
-    public string Collections => Path.Combine(root, ExportNames.OfCollections(_name, _domain));
-
-    public string Scripts => Path.Combine(root, Admin.Sieve.ScriptExport.OfUser(Mail));
-
-    private string Mail => ExportNames.OfMailbox(_name, _domain);
+    private string Mail => PathsOf(address)[0];
 
     /// <summary>An interruption loses at most local files, which the next update downloads again.</summary>
     public async Task UpdateAsync(AdminClient source, CancellationToken cancellationToken)
@@ -58,12 +53,23 @@ internal sealed class ExportedMailbox(string root, string address)
             }
         }
 
-        foreach (var path in (string[])[Maildir, Collections, Scripts])
+        foreach (var (path, downloaded) in PathsOf(exported).Zip(PathsOf(address)))
         {
-            Replace(path, Path.Combine(fresh, Path.GetRelativePath(root, path)));
+            Replace(Path.Combine(root, path), Path.Combine(fresh, downloaded));
         }
 
         Delete(fresh);
+    }
+
+    /// <summary>Returns the directories of a user's mail, collections and scripts.</summary>
+    private static string[] PathsOf(string user)
+    {
+        // The address may come from a file of the export, and these directories get replaced.
+        var at = user.LastIndexOf('@');
+        var (name, domain) = at > 0 && user[0] != '.' && MailAddressText.DomainFault(user[(at + 1)..]) is null
+            ? (user[..at], DomainName.Fold(user[(at + 1)..])) : throw new SourceFault($"{user} is not an address.");
+        var mail = ExportNames.OfMailbox(name, domain);
+        return [mail, ExportNames.OfCollections(name, domain), Admin.Sieve.ScriptExport.OfUser(mail)];
     }
 
     private static IEnumerable<FileInfo> Messages(string maildir) => !Directory.Exists(maildir) ? []

@@ -23,6 +23,12 @@ internal interface IMoveSource
 
     /// <summary>Imports what later passes could not correct, such as Sieve scripts. It ends the last pass.</summary>
     Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Adds, renames and removes users as the source has. It runs before the users are selected.</summary>
+    Task PrepareAsync(bool finishes, bool isDryRun, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Carries what has changed during a run with --finish. Returns what it could not carry.</summary>
+    Task<List<string>> CompleteAsync() => Task.FromResult<List<string>>([]);
 }
 
 /// <param name="Connection">Is disposed of when the folders are no longer needed.</param>

@@ -123,12 +123,8 @@ public sealed class OutgoingMail : IOutgoingMail
         OutgoingText.Ready Ready(IOctets message, SignedMessage reading)
         {
             var kind = KindOf(transfer, abilities, reading, isBinary);
-            var first = transfer.ForwardedBy is { } forwardedBy
-                ? (byte[])[.. ForwardLoop.Field(forwardedBy), .. reading.Signatures.Span] : reading.Signatures;
-            first = transfer.Traits.HasFlag(MessageTraits.Archived)
-                ? (byte[])[.. ArchiveMark.Field, .. first.Span] : first;
             return new(
-                new PrecededOctets(first, message, reading.Start), kind,
+                new PrecededOctets(OwnFields(transfer, reading), message, reading.Start), kind,
                 isUtf8 && abilities.TakesSmtpUtf8 && reading.HasNonAsciiHeader)
             {
                 Note = reading.Note,
@@ -146,6 +142,14 @@ public sealed class OutgoingMail : IOutgoingMail
         return new(
             IsReport: header is { Start: > 0, ReturnPath.Length: 0 },
             IsTlsOptional: at >= 0 && System.Text.Ascii.EqualsIgnoreCase(header.ValueOf(at).Trim(" \t\r\n"u8), "No"u8));
+    }
+
+    private static ReadOnlyMemory<byte> OwnFields(Transfer transfer, SignedMessage reading)
+    {
+        var fields = transfer.ForwardedBy is { } forwardedBy
+            ? (byte[])[.. ForwardLoop.Field(forwardedBy), .. reading.Signatures.Span] : reading.Signatures;
+        return transfer.Traits.HasFlag(MessageTraits.Archived)
+            ? (byte[])[.. ArchiveMark.Field, .. fields.Span] : fields;
     }
 
     private static SmtpBodyKind KindOf(Transfer transfer, PeerAbilities peer, SignedMessage reading, bool isBinary) =>

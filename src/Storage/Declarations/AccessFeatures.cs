@@ -17,7 +17,8 @@ internal static class AccessFeatures
                 [
                     .. ScramKeys().Select(static column => column.OrNull()),
                     Text("foreign_hash", 4096).Secret().OrNull(),
-                    Text("app_passwords", 1 << 20).Secret().OrNull() with { IsRight = true },
+                    Text("app_passwords", 1 << 20).Secret().OrNull()
+                        with { IsRight = true, WithoutUsage = SavedAppPasswords.WithoutUse },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
                 ]) with { IsIndivisible = true })
         {
@@ -30,7 +31,11 @@ internal static class AccessFeatures
                 [
                     Generated("id", AdministratorStore.NewId), Text("folded").Key(), Text("name"), TenantRole(),
                     .. ScramKeys(), Time("created"), Text("provider_subject").OrNull(),
-                ]) with { RowsMax = AdministratorStore.PerTenantMax })
+                ]) with
+            {
+                RowsMax = AdministratorStore.PerTenantMax,
+                LoginRows = [("second_factor", "owner"), ("invitation", "owner")],
+            })
         {
             Conversion = Conversions.Administrators,
             References = [UserReferences.Administrators],
@@ -40,15 +45,18 @@ internal static class AccessFeatures
             OfTenant("api_token").Copied(
                 Authority.Trusted, Text("folded").Key(), Text("name"), Bytes("digest", 32, 32).Secret(), TenantRole(),
                 Flag("can_write"), Time("created"), Text("created_by"), Time("expires").OrNull(),
-                Time("last_used").OrNull()) with { RowsMax = TokenStore.PerTenantMax }),
+                Time("last_used").OrNull().Usage()) with { RowsMax = TokenStore.PerTenantMax }),
         new(
             "second factors",
             OfUser("second_factor", "id", owner: "owner").Copied(Authority.Trusted, SecondFactor()) with
             {
                 IsIndivisible = true,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
+                IsOfServer = static row => WhyFactorCannotMove(row) is not null,
                 AfterCopy = "UPDATE account SET has_second_factor = 1, credential_version = credential_version + 1 "
                     + "WHERE id = $1 AND EXISTS (SELECT 1 FROM second_factor WHERE owner = $1 AND kind <> 3)",
+                AfterRemoval = "UPDATE account SET has_second_factor = 0, credential_version = credential_version + 1 "
+                    + "WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM second_factor WHERE owner = $1 AND kind <> 3)",
             },
             OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("has_second_factor", "it follows the factors")),
             new DeclaredTable("second_factor", OwnerKind.Tenant, "owner", null).Copied(
@@ -63,6 +71,7 @@ internal static class AccessFeatures
                 Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
                 RowsMax = 50 * AdministratorStore.PerTenantMax,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
+                IsOfServer = static row => WhyFactorCannotMove(row) is not null,
             })
         {
             Conversion = Conversions.SecondFactors,
@@ -142,7 +151,7 @@ internal static class AccessFeatures
     [
         Text("id", 4096).Key().Secret(), Number("kind", 1, 3), Text("name"),
         Encrypted(SecretColumns.TotpSecret).OrNull(), Bytes("public_key").Secret().OrNull(), Number("flags"),
-        Number("counter", 0, long.MaxValue), Time("created"), Time("last_used").OrNull(),
+        Number("counter", 0, long.MaxValue).Usage(), Time("created"), Time("last_used").OrNull().Usage(),
         .. NotCopied("attempts", "it counts recent failures"),
     ];
 

@@ -111,7 +111,10 @@ internal static class ContentFeatures
         },
 
         // An entry is deleted with its spool row when it expires. Erasing its user makes it expire.
-        new("quarantined mail", OfUser("quarantine", null).LeftOut("release what is wanted before the export"))
+        new(
+            "quarantined mail",
+            OfUser("quarantine", null).LeftOut("release what is wanted before the export")
+                with { IsNamedByMove = true })
         {
             Conversion = Conversions.Content,
         },

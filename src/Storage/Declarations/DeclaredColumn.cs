@@ -52,6 +52,12 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     /// <summary>The expression that replaces the column in a backup that is older than it.</summary>
     public string? Formerly { get; init; }
 
+    /// <summary>The column of a flag has the type boolean on PostgreSQL.</summary>
+    public bool IsBoolean { get; init; }
+
+    /// <summary>Drops what changes by mere use, which a move does not compare. Null drops the whole value.</summary>
+    public Func<string, string?>? WithoutUsage { get; init; }
+
     public static DeclaredColumn Number(string name, long min = 0, long max = int.MaxValue) =>
         new(name, ColumnType.Number, min, max);
 
@@ -70,7 +76,7 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     public static DeclaredColumn Encrypted(SecretColumn column) =>
         Bytes(column.Column).Secret() with { Encryption = column };
 
-    public static DeclaredColumn Link(string name, string nameOfId, string idOfName) =>
+    public static DeclaredColumn Link(string name, string nameOfId, string? idOfName) =>
         Text(name).Key() with { NameOfId = nameOfId, IdOfName = idOfName };
 
     public static DeclaredColumn Generated(string name, Func<long> create) =>
@@ -87,6 +93,8 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     public DeclaredColumn Key() => this with { IsKey = true };
 
     public DeclaredColumn Secret() => this with { IsSecret = true };
+
+    public DeclaredColumn Usage() => this with { WithoutUsage = static _ => null };
 
     public DeclaredColumn OrNull() => this with { IsOptional = true };
 

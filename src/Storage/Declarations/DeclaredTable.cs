@@ -95,6 +95,21 @@ internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerC
     /// <summary>A statement that updates derived data after rows were added for owner $1.</summary>
     public string? AfterCopy { get; init; }
 
+    /// <summary>Like <see cref="AfterCopy"/>, after a move has removed rows.</summary>
+    public string? AfterRemoval { get; init; }
+
+    /// <summary>The rows that name one of these by its negated id. A move removes them with it.</summary>
+    public IReadOnlyList<(string Table, string Column)> LoginRows { get; init; } = [];
+
+    /// <summary>Selects the rows that work only on their own server. A move leaves them alone on both.</summary>
+    public Func<SavedRow, bool> IsOfServer { get; init; } = static _ => false;
+
+    /// <summary>Rows that differ only in this key are one value, which a move replaces as a whole.</summary>
+    public string? ListKey { get; init; }
+
+    /// <summary>The rows are left out, and a move warns if their owner has any.</summary>
+    public bool IsNamedByMove { get; init; }
+
     /// <summary>Returns why this store cannot take a row, or null.</summary>
     public Func<ISqlSession, SavedRow, ValueTask<string?>>? FindObstacle { get; init; }
 

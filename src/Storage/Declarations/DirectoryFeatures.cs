@@ -74,8 +74,11 @@ internal static class DirectoryFeatures
                 static row => row["name"] is "dkim_algorithms" or "dkim_rotation_days" or "mta_sts_mode"
                     ? Authority.Tenant
                     : Authority.Trusted,
-                Text("name").Key(), Text("value", 65_536), Time("due").OrNull())
-                with { FindObstacle = PolicyFeatures.FindMissingPoolAsync })
+                Text("name").Key(), Text("value", 65_536), Time("due").OrNull().Usage()) with
+            {
+                FindObstacle = PolicyFeatures.FindMissingPoolAsync,
+                IsOfServer = static row => row["name"] is "relay" or DomainSettingStore.RelayTrust,
+            })
         {
             References = [DomainReferences.Relay, DomainReferences.Pools],
         },
@@ -100,7 +103,7 @@ internal static class DirectoryFeatures
                 Authority.Trusted,
                 [
                     Text("settings", 1 << 20), Encrypted(SecretColumns.DirectoryPassword).OrNull(),
-                    Encrypted(SecretColumns.DirectoryClientKey).OrNull(), Time("next_sync").OrNull(),
+                    Encrypted(SecretColumns.DirectoryClientKey).OrNull(), Time("next_sync").OrNull().Usage(),
                     .. NotCopied("claim claimed_until last_success report problem", "the next sync sets it"),
                 ]),
             OfDomain("alias", null).Fills(

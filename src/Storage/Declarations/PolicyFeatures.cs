@@ -67,7 +67,7 @@ internal static class PolicyFeatures
         new(
             "webhooks",
             new DeclaredTable("webhook", OwnerKind.Tenant, "tenant", "id")
-                .LeftOut("a copy of the tenant must not send events; add them again"),
+                .LeftOut("a copy of the tenant must not send events; add them again") with { IsNamedByMove = true },
             new DeclaredTable("webhook_event", OwnerKind.Tenant, "tenant", "id").Transient(Expires)),
         new(
             "junk learning",

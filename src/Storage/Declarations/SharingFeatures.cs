@@ -59,6 +59,9 @@ internal static class SharingFeatures
                 FindConflict = FindTakenAddressAsync,
                 AfterCopy = "INSERT INTO alias (domain, folded, local_part) SELECT domain, folded, local_part "
                     + "FROM group_address WHERE domain = $1 AND has_targets = 0 ON CONFLICT DO NOTHING",
+                AfterRemoval = "DELETE FROM alias WHERE domain = $1 "
+                    + "AND NOT EXISTS (SELECT 1 FROM alias_target t WHERE t.domain = $1 AND t.folded = alias.folded) "
+                    + "AND NOT EXISTS (SELECT 1 FROM group_address g WHERE g.domain = $1 AND g.folded = alias.folded)",
             })
         {
             References = [SharingReferences.Addresses],

@@ -82,6 +82,10 @@ internal static class SavedAppPasswords
         return JsonSerializer.Serialize(saved, SavedAppPasswordsJson.Default.ListSavedAppPassword);
     }
 
+    public static string WithoutUse(string json) => JsonSerializer.Serialize(
+        Parse(json).ConvertAll(static saved => saved with { LastUsed = null }),
+        SavedAppPasswordsJson.Default.ListSavedAppPassword);
+
     private static List<SavedAppPassword> Parse(string json) =>
         JsonSerializer.Deserialize(json, SavedAppPasswordsJson.Default.ListSavedAppPassword) ?? [];
 

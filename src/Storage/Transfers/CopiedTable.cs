@@ -9,10 +9,8 @@ internal sealed class CopiedTable(string feature, DeclaredTable table)
 {
     private const int LineLengthMax = 1000;
 
-    private static readonly ILookup<OwnerKind, CopiedTable> s_all = Features.All
-        .SelectMany(static each => each.Tables.Select(part => new CopiedTable(each.Name, part)))
-        .Where(static each => each is { Table.Transfer: Transfer.Rows } or { Columns.Length: > 0 })
-        .ToLookup(static each => each.Table.Owner);
+    private static readonly ILookup<OwnerKind, CopiedTable> s_all = ByOwner(Features.All);
+    private static readonly ILookup<OwnerKind, CopiedTable> s_files = ByOwner(FileSettings.All);
 
     public string Feature => feature;
 
@@ -23,6 +21,9 @@ internal sealed class CopiedTable(string feature, DeclaredTable table)
     public DeclaredColumn[] Keys { get; } = [.. table.Columns.Where(static column => column.IsKey)];
 
     public static IEnumerable<CopiedTable> Of(OwnerKind owner) => s_all[owner];
+
+    /// <summary>Includes the <see cref="FileSettings"/>. They come first, as they do in an import.</summary>
+    public static IEnumerable<CopiedTable> OfMove(OwnerKind owner) => s_files[owner].Concat(s_all[owner]);
 
     public string KeyOf(SavedRow row) => string.Join('\0', Keys.Select(key => row.GetValueOrDefault(key.Name)));
 
@@ -40,6 +41,11 @@ internal sealed class CopiedTable(string feature, DeclaredTable table)
     public string? FindInvalid(SavedRow row) => Array.Find(
         Columns, column => row.TryGetValue(column.Name, out var text) ? !IsValid(column, text) : !column.IsOptional)
         ?.Name;
+
+    private static ILookup<OwnerKind, CopiedTable> ByOwner(IEnumerable<Feature> features) => features
+        .SelectMany(static each => each.Tables.Select(part => new CopiedTable(each.Name, part)))
+        .Where(static each => each is { Table.Transfer: Transfer.Rows } or { Columns.Length: > 0 })
+        .ToLookup(static each => each.Table.Owner);
 
     private static bool IsValid(DeclaredColumn column, string text)
     {

@@ -46,7 +46,7 @@ internal static class SettingsReader
         var name = copied.Table.Name;
         var expressions = copied.Columns.Select(column => schema?.Has($"{name}.{column.Name}") == false
             ? column.Formerly ?? "NULL"
-            : column.NameOfId ?? column.Name);
+            : column.IsBoolean ? $"CAST({column.Name} AS integer)" : column.NameOfId ?? column.Name);
         return session.ListAsync(
             $"SELECT {string.Join(", ", expressions.DefaultIfEmpty("1"))} FROM {name} WHERE {where} ORDER BY 1",
             row => Read(copied.Columns, row), values);

@@ -33,6 +33,9 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets, 
         return settings;
     }
 
+    public ValueTask<TenantRoster> ReadRosterAsync(TenantRecord tenant, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => TenantRoster.ReadAsync(session, tenant), cancellationToken);
+
     /// <summary>Applies the entries in one transaction. Owners outside the target are left out (I9).</summary>
     /// <param name="committing">Receives the notes before the commit.</param>
     public Task<List<SettingNote>> ImportAsync(

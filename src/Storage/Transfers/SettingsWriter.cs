@@ -16,6 +16,16 @@ internal sealed record WriteOptions(
 
     /// <summary>The tenant has domains that are not in the export.</summary>
     public bool HasOtherDomains { get; init; }
+
+    /// <summary>Returns a saved value as the store takes it.</summary>
+    public object ValueOf(DeclaredColumn column, string text) => column switch
+    {
+        { IsBoolean: true } => text != "0",
+        { Type: ColumnType.Number } => long.Parse(text, CultureInfo.InvariantCulture),
+        { Encryption: { } secret } => Secrets.Protect(secret, Convert.FromBase64String(text)),
+        { Type: ColumnType.Bytes } => Convert.FromBase64String(text),
+        _ => text,
+    };
 }
 
 /// <summary>
@@ -147,7 +157,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
     }
 
     /// <returns>Why the row was not added, or null.</returns>
-    private async ValueTask<string?> InsertAsync(CopiedTable copied, SavedRow row)
+    public async ValueTask<string?> InsertAsync(CopiedTable copied, SavedRow row)
     {
         var table = copied.Table;
         var obstacle = table.FindObstacle is { } find ? await find(session, row).ConfigureAwait(false) : null;
@@ -169,7 +179,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             {
                 values[column.Name] = column.IdOfName is { } query
                     ? await session.NumberAsync(query, owner.Id, text).ConfigureAwait(false)
-                    : ValueOf(column, text);
+                    : options.ValueOf(column, text);
             }
         }
 
@@ -197,7 +207,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             return;
         }
 
-        object[] keys = [owner.ValueIn(table), .. copied.Keys.Select(key => ValueOf(key, row[key.Name]))];
+        object[] keys = [owner.ValueIn(table), .. copied.Keys.Select(key => options.ValueOf(key, row[key.Name]))];
         var where = table.Where
             + string.Concat(copied.Keys.Select(static (key, index) => Invariant($" AND {key.Name} = ${index + 2}")));
         var found = await SettingsReader.ListAsync(session, copied, null, where, keys).ConfigureAwait(false);
@@ -227,7 +237,8 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
                 + (column.IsCounter ? $"{column.Name} + " : "") + Invariant($"${keys.Length + index + 1}"));
             _ = await session.RunAsync(
                 $"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}",
-                [.. keys, .. missing.Select(column => ValueOf(column, row[column.Name]))]).ConfigureAwait(false);
+                [.. keys, .. missing.Select(column => options.ValueOf(column, row[column.Name]))])
+                .ConfigureAwait(false);
         }
 
         bool HasOtherValues() => Array.Exists(copied.Columns, column => Differs(column, present, row));
@@ -274,12 +285,4 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
 
     private Task RecordAddedAsync(CopiedTable copied, SavedRow row) =>
         gate is null ? Task.CompletedTask : gate.RecordAddedAsync(owner, copied, row).AsTask();
-
-    private object ValueOf(DeclaredColumn column, string text) => column switch
-    {
-        { Type: ColumnType.Number } => long.Parse(text, CultureInfo.InvariantCulture),
-        { Encryption: { } secret } => options.Secrets.Protect(secret, Convert.FromBase64String(text)),
-        { Type: ColumnType.Bytes } => Convert.FromBase64String(text),
-        _ => text,
-    };
 }

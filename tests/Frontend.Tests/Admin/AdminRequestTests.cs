@@ -118,6 +118,15 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
             {"entries":[{"domain":"json.test","user":"ann","tables":{"account":[{"display_name":"A"}]}}],
              "domains":["json.test"],"trust":true,"dryRun":true,"export":"e"}
             """),
+        ("POST", "moves/domain/json.test/settings", """
+            {"changes":[{"feature":"aliases","table":"alias_target","key":"m","digest":null,
+             "rows":[{"local_part":"other","position":"0","target":"ann@json.test"}]}],"trust":true}
+            """),
+        ("POST", "users/ann@json.test/move/items", """{"kind":1,"name":"default","items":["a.ics"]}"""),
+        ("POST", "users/ann@json.test/move/collections", """
+            {"kind":1,"name":"default","properties":{"a":"b"},"delete":["a"],"put":[{"name":"b","data":"",
+             "index":{"uid":"u","component":"VEVENT"},"isScheduled":false,"properties":{"a":"b"}}]}
+            """),
         ("POST", "restores", """{"backup":"b","tenant":"put","mailbox":null}"""),
         ("POST", "tenants/t/directory/test", """{"user":"ann@json.test","password":"x"}"""),
         ("POST", "tenants/t/directory/sync", """{"dryRun":true,"confirm":1,"relink":false}"""),

@@ -46,6 +46,19 @@ internal static class ManagementRoles
             {"entries":[{"domain":"{domain}","user":"postmaster","tables":{"account":[{"display_name":"P"}]}}],
              "domains":[]}
             """) { Path = "tenants/{tenant}/settings/import" },
+        new("GET tenants/{name}/move", Who.Host) { Path = "tenants/{tenant}/move" },
+        new("GET moves/{kind}/{name}/settings", Who.Host, "settings.export")
+        {
+            Path = "moves/user/{address}/settings?rows=true",
+        },
+        new("POST moves/{kind}/{name}/settings", Who.Host, "settings.move", """
+            {"changes":[{"feature":"subjects in the trace","table":"tenant_trace","key":"","digest":null,"rows":[{}]}]}
+            """) { Path = "moves/tenant/{tenant}/settings" },
+        new("GET users/{address}/move/collections", Who.Host),
+        new("POST users/{address}/move/items", Who.Host, "collection.export", """{"kind":0,"name":"","items":[]}"""),
+        new("POST users/{address}/move/collections", Who.Host, "collection.move", """
+            {"kind":1,"name":"work","properties":{}}
+            """) { Before = ["""POST moves {"state":"held","users":["{address}"]}"""] },
         new("GET tenants/{name}/export", Who.ChangeTenant, "tenant.export") { Path = "tenants/{tenant}/export" },
         new("GET backups", Who.ReadHost),
         new("POST restores/preview", Who.Host, null, """{"backup":"none","tenant":"{tenant}"}""") { Status = 404 },

@@ -50,10 +50,12 @@ internal sealed record FullTenant(string Name, string AppPassword)
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    public static async Task<FullTenant> AddAsync(ManagedNode node)
+    /// <param name="begun">Receives the name while the domain is still empty.</param>
+    public static async Task<FullTenant> AddAsync(ManagedNode node, Func<string, Task>? begun = null)
     {
         var d = Invariant($"full{Interlocked.Increment(ref s_count)}.test");
         await node.OkAsync($"domain add {d}");
+        await (begun?.Invoke(d) ?? Task.CompletedTask);
         await node.OkAsync($"user add ann@{d} --password", ManagedNode.Password, "--name", "Änn Lee");
         await node.OkAsync($"user add bob@{d} --password", ManagedNode.Password);
         await node.OkAsync($"user add dee@{d} --hash {{SSHA256}}zaG8JiQaY9LKITN2n/5UfepX45iWBnBaCyAVlEzGk+LCque3");

@@ -130,11 +130,6 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
     private async Task EmptyQueueAsync(List<QueueEntry> waiting)
     {
         await _setup.SetSuspendedAsync(false);
-        foreach (ModelUser user in host.Users.Where(user => user.WillBeRelayed))
-        {
-            await _setup.SetMoveAsync(user, "finished");
-        }
-
         foreach (ModelTenant tenant in host.Tenants.Where(tenant => tenant.Limit is not null))
         {
             await _setup.SetLimitAsync(tenant, 1000);
@@ -143,6 +138,13 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         foreach (QueueEntry entry in waiting.Where(entry => !entry.IsJunk && !entry.WaitsForMove))
         {
             await node.CallAsync(HttpMethod.Post, $"queue/{entry.Id}/{(entry.Held is null ? "retry" : "release")}");
+        }
+
+        // The end of a move would take back the copies that still wait for the relay host.
+        await WaitForQueueAsync(entry => entry.Held is not null || entry.WaitsForMove);
+        foreach (ModelUser user in host.Users.Where(user => user.WillBeRelayed))
+        {
+            await _setup.SetMoveAsync(user, "finished");
         }
 
         _result.Queued.AddRange(await WaitForQueueAsync(entry => entry.Held is not null));

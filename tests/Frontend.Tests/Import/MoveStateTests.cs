@@ -1,0 +1,170 @@
+using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Tests.Management;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Testing;
+using Xunit;
+using static MailCluster.Frontend.Tests.Import.TenantMove;
+
+namespace MailCluster.Frontend.Tests.Import;
+
+/// <summary>Tests what jobs, the queue and the archive do in the states of a move.</summary>
+[Collection(nameof(TwoClusters))]
+public sealed class MoveStateTests(TwoClusters clusters)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    private ManagedNode Old => clusters.Sqlite;
+
+    private ManagedNode New => clusters.Postgres;
+
+    [Fact]
+    public void Shares_and_the_index_of_held_mailboxes_have_the_states_of_the_rules()
+    {
+        Has($"v.state IN ({MailboxRuleSql.States(MailboxAction.Open, false)})", ShareSql.OwnerState);
+        Has("state IN (1, 2)", OwnerQuery.Moves.Any);
+    }
+
+    [Theory]
+    [InlineData(true, "Received: ours\r\nMARKDKIM-Signature: x\r\nReceived: theirs\r\n\r\n")]
+    [InlineData(false, "Received: ours\r\nreceived: theirs\r\nMARK\r\n")]
+    [InlineData(false, "Received: ours\r\n\r\nMARK")]
+    public void An_archive_mark_counts_only_above_the_trace_of_the_client(bool counts, string head) => Assert.Equal(
+        counts,
+        ArchiveMark.IsFromClient(Encoding.ASCII.GetBytes(
+            head.Replace("MARK", Encoding.ASCII.GetString(ArchiveMark.Field), StringComparison.Ordinal))));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Nothing_expires_in_a_closed_mailbox_and_Trash_stays_in_a_suspended_one(bool isPostgres)
+    {
+        var (node, d) = (isPostgres ? New : Old, Old.NewName());
+        await node.OkAsync($"domain add {d}");
+        await node.OkAsync($"user add ann@{d} --password", ManagedNode.Password);
+        await node.OkAsync($"relay set {d} {GatewayOf(isPostgres ? Old : New)}");
+        await node.OkAsync($"tenant expiry {d} --trash 30d");
+        await node.AppendAsync($"ann@{d}", "INBOX", ["mail"]);
+        await node.AppendAsync($"ann@{d}", "Trash", ["trash"]);
+        var (mailbox, later) = (await MailboxAsync(node, $"ann@{d}"), TimeProvider.System.GetUtcNow().AddDays(40));
+
+        foreach (var (command, inbox, trash) in new[]
+        {
+            ($"move start ann@{d} --force", 0, 0), ($"move hold ann@{d}", 0, 0), ($"move away ann@{d}", 0, 0),
+            ($"move finish ann@{d}", 1, 1), ($"tenant suspend {d}", 1, 0), ($"tenant resume {d}", 1, 1),
+            ($"user suspend ann@{d}", 1, 0),
+        })
+        {
+            await node.OkAsync(command);
+            var expired = await node.Service<IQuotaStore>().ListExpiredAsync(mailbox, later, 10, Cancelled);
+            var page = await node.Service<IFolderExpirySearch>().FindAsync("", later, Cancelled);
+            Assert.Equal(
+                (command, inbox, trash),
+                (command, expired.Numbers.Length, page.Folders.Count(folder => folder.Mailbox == mailbox)));
+        }
+    }
+
+    [Fact]
+    public async Task A_nearly_full_mailbox_gets_no_warning_while_it_is_filled()
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.AppendAsync($"ann@{d}", "INBOX", [string.Join("\r\n", Enumerable.Repeat("0123456789", 7000))]);
+        await Old.OkAsync($"quota set ann@{d} --storage 100K --warning 50");
+
+        await (await new TenantMove(Old, New, d).BeginAsync()).PassAsync();
+
+        Assert.Equal(await CountAsync(Old, d, "ann"), await CountAsync(New, d, "ann"));
+    }
+
+    [Theory]
+    [InlineData("start")]
+    [InlineData("away")]
+    public async Task Held_mail_goes_to_the_relay_host_and_its_alias_is_not_expanded_again(string command)
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"alias add team@{d} ann@{d} bob@{d}");
+        await new TenantMove(Old, New, d).BeginAsync();
+        await New.OkAsync($"move hold ann@{d}");
+        await DeliverAsync(New, $"team@{d}");
+        await DeliverAsync(New, $"ann+tag@{d}");
+        await WaitForQueueAsync(New, d, rows => rows is [{ Attempts: > 0 }, { Attempts: > 0 }]);
+
+        await New.OkAsync($"move {command} ann@{d}");
+
+        await WaitForQueueAsync(New, d, rows => rows is []);
+        await WaitForQueueAsync(Old, d, rows => rows is []);
+        Assert.Equal("2 1", await CountAsync(Old, d, "ann", "bob"));
+        Assert.Equal("0 0", await CountAsync(New, d, "ann", "bob"));
+    }
+
+    [Theory]
+    [InlineData("finish")]
+    [InlineData("cancel")]
+    public async Task Mail_for_an_unreachable_relay_host_is_delivered_and_forwarded_here(string command)
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"user add cy@{d}");
+        await Old.OkAsync($"user forward ann@{d} cy@{d} --keep");
+        await Old.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        await Old.OkAsync($"move start ann@{d} bob@{d}");
+        foreach (var user in (string[])["bob", "bob", "bob", "ann"])
+        {
+            await DeliverAsync(Old, $"{user}@{d}");
+        }
+
+        await Old.OkAsync($"move {command} ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows.Length == 3);
+        Assert.Equal("1 0 1", await CountAsync(Old, d, "ann", "bob", "cy"));
+    }
+
+    [Theory]
+    [InlineData("ann")]
+    [InlineData("vault")]
+    public async Task The_archive_gets_one_copy_wherever_a_message_arrives(string switchedFirst)
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"user add vault@{d}");
+        await Old.OkAsync($"alias add team@{d} ann@{d} bob@{d}");
+        await Old.OkAsync($"tenant archive {d} vault@{d}");
+        var move = await new TenantMove(Old, New, d).BeginAsync();
+        await move.SwitchAsync($"{switchedFirst}@{d}");
+        foreach (var node in new[] { Old, New })
+        {
+            await DeliverAsync(node, $"ann@{d}", $"bob@{d}");
+            await DeliverAsync(node, $"team@{d}");
+            await WaitForQueueAsync(node, d, rows => rows.All(row => row.Remote is null));
+        }
+
+        await move.SwitchAsync();
+
+        await WaitForQueueAsync(Old, d, rows => rows is []);
+        await WaitForQueueAsync(New, d, rows => rows is []);
+        Assert.Equal("4 4 4", await CountAsync(New, d, "ann", "bob", "vault"));
+    }
+
+    private static async Task<MailboxId> MailboxAsync(ManagedNode node, string address) =>
+        (await node.Service<AccountDirectory>().FindLoginAsync(address, Cancelled))!.Id.Mailbox;
+
+    private static async Task<string> CountAsync(ManagedNode node, string domain, params string[] users) =>
+        string.Join(' ', await Task.WhenAll(users.Select(async user => (await node.SqlAsync(
+            "SELECT '' FROM message WHERE mailbox = $1",
+            (await MailboxAsync(node, $"{user}@{domain}")).Value)).Length)));
+
+    private static async Task WaitForQueueAsync(ManagedNode node, string domain, Func<SpoolRow[], bool> isDone)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
+        deadline.CancelAfter(TimeSpan.FromMinutes(1));
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        while (!isDone([.. await node.Service<ISpoolStore>().ListAsync(new(Domain: domain), default, 100, Cancelled)]))
+        {
+            await polls.WaitForNextTickAsync(deadline.Token);
+        }
+    }
+}
