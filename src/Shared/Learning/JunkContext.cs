@@ -31,11 +31,13 @@ internal sealed class JunkContext
         FamiliarLanguage = 0,
         JunkDomain = 1,
         WantedDomain = 2,
+        KeptNotices = 3,
     }
 
     /// <param name="trusted">Those of the lessons that the weights were built from.</param>
     public static JunkContext Of(IReadOnlyList<JunkSample> all, JunkSample[] trusted, int lessonsMin) => new(
-        FindLanguages(trusted, lessonsMin).Concat(FindReputations(trusted)), FindCorrections(all, trusted));
+        [.. FindLanguages(trusted, lessonsMin), .. FindNotices(trusted, lessonsMin), .. FindReputations(trusted)],
+        FindCorrections(all, trusted));
 
     /// <param name="bytes">Empty for a model of version 0.7.0, which is then in doubt about every message.</param>
     public static JunkContext Read(ReadOnlySpan<byte> bytes)
@@ -63,26 +65,27 @@ internal sealed class JunkContext
     public List<string> DoubtsAbout(MessageProfile message, JunkReader reader)
     {
         List<string> doubts = [];
-        if (message.Sender.IsProved ? !Holds(FactKind.JunkDomain, message.Sender.Domain) : message.MayBeProved)
+        if (message.Sender.IsProved ? !Holds(FactKind.JunkDomain, message.Sender.Domain, reader) : message.MayBeProved)
         {
             doubts.Add("its domain is not known for junk");
         }
 
-        if (Holds(FactKind.WantedDomain, message.Sender.Domain))
+        if (Holds(FactKind.WantedDomain, message.Sender.Domain, reader))
         {
             doubts.Add("users want mail from its domain");
         }
 
-        if (!Holds(FactKind.FamiliarLanguage, message.Style.Language))
+        if (!Holds(FactKind.FamiliarLanguage, message.Style.Language, reader))
         {
             doubts.Add("few wanted messages are in its language");
         }
 
         return doubts;
-
-        bool Holds(FactKind kind, long subject) =>
-            _facts.TryGetValue((kind, subject), out var audience) && audience.Includes(reader);
     }
+
+    /// <summary>Returns whether the model has learned newsletters and invoices in the message's language.</summary>
+    public bool KnowsNotices(MessageProfile message, JunkReader reader) =>
+        Holds(FactKind.KeptNotices, message.Style.Language, reader);
 
     /// <summary>Returns for whom in the tenant a correction makes the message junk, or wanted.</summary>
     public HashSet<(Audience Audience, bool IsJunk)> CorrectionsOf(TenantId tenant, MessageProfile message) =>
@@ -99,6 +102,14 @@ internal sealed class JunkContext
         where wanted.Length * 2 >= lessonsMin && wanted.Length * JunkTraining.BoostMax >= language.Count()
         select new Fact(
             FactKind.FamiliarLanguage, language.Key, JunkTraining.MainTeacher(wanted, lessonsMin).Audience);
+
+    /// <summary>Notices are HTML mail that users keep without answering it. Each proved domain counts once.</summary>
+    private static IEnumerable<Fact> FindNotices(JunkSample[] samples, int lessonsMin) =>
+        from language in samples
+            .Where(static sample => sample is { Kind: LessonKind.Kept, Style.IsHtml: true, Sender.IsProved: true })
+            .GroupBy(static sample => sample.Style.Language)
+        where language.DistinctBy(static sample => sample.Sender.Domain).Count() * 5 >= lessonsMin
+        select new Fact(FactKind.KeptNotices, language.Key, JunkTraining.MainTeacher(language, lessonsMin).Audience);
 
     /// <summary>
     /// Users count, not messages. Some users move a shop's advertising to Junk while others keep its invoices, so a
@@ -123,8 +134,9 @@ internal sealed class JunkContext
             .ToLookup(static sample => sample.Teacher);
         var corrections =
             from lesson in all
-            where lesson.IsRescue || !users.Contains(lesson.Teacher)
-            orderby lesson.IsRescue descending, lesson.At descending
+            let isRescue = lesson.Kind == LessonKind.NotJunk
+            where isRescue || !users.Contains(lesson.Teacher)
+            orderby isRescue descending, lesson.At descending
             let isPersonal = lesson.IsJunk && tenants.Contains(lesson.Teacher.Tenant)
             let correction = new Correction(lesson, isPersonal ? lesson.Teacher : new(lesson.Teacher.Tenant, default))
             where lesson.IsJunk || !junk[lesson.Teacher].Take(RetractionsMax)
@@ -132,6 +144,9 @@ internal sealed class JunkContext
             select correction;
         return corrections.Take(CorrectionsMax);
     }
+
+    private bool Holds(FactKind kind, long subject, JunkReader reader) =>
+        _facts.TryGetValue((kind, subject), out var audience) && audience.Includes(reader);
 
     private readonly record struct Fact(FactKind Kind, long Subject, Audience Audience);
 }

@@ -12,7 +12,7 @@ internal static class JunkScoring
     /// </summary>
     private const double ShortFeatures = 300;
 
-    /// <summary>Each doubt then takes this much from the log-odds.</summary>
+    /// <summary>Each doubt then takes this much from the log-odds, or half once the model knows notices.</summary>
     private const double Margin = 1.5;
 
     /// <summary>The log-odds of mail that resembles a correction to junk, which is a score of 95.</summary>
@@ -36,7 +36,8 @@ internal static class JunkScoring
                 }
 
                 var doubts = logOdds > 0 ? model.Context.DoubtsAbout(message, reader) : [];
-                logOdds = doubts.Aggregate(logOdds, (rest, _) => Math.Max((rest * share) - Margin, 0));
+                var margin = model.Context.KnowsNotices(message, reader) ? Margin / 2 : Margin;
+                logOdds = doubts.Aggregate(logOdds, (rest, _) => Math.Max((rest * share) - margin, 0));
                 scores.Add(new(reader, JunkModel.ScoreOf(logOdds), doubts.FirstOrDefault()));
             }
         }

@@ -26,8 +26,7 @@ internal sealed record JunkSample(JunkReader Teacher, bool IsJunk, uint[] Featur
 
     public JunkSender Sender { get; init; }
 
-    /// <summary>The user has taken the message out of Junk or out of the quarantine.</summary>
-    public bool IsRescue { get; init; }
+    public LessonKind Kind { get; init; }
 
     /// <summary>The time of the lesson in Unix milliseconds.</summary>
     public long At { get; init; }

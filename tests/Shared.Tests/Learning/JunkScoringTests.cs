@@ -26,6 +26,19 @@ public sealed class JunkScoringTests
         Assert.Equal(isFiled, IsFiled(model, Junk() with { Sender = Shop }, Bystander));
     }
 
+    [Theory]
+    [InlineData(19, false)]
+    [InlineData(20, true)]
+    public void Notices_are_known_once_users_keep_those_of_enough_domains(int domains, bool areKnown)
+    {
+        var model = Train(Lessons(4, false, 30).Concat(Lessons(5, false, 30)).Select((sample, at) => sample with
+        {
+            Kind = LessonKind.Kept, Style = new(0, IsHtml: true), Sender = new(1, 100 + (at % domains)),
+        }));
+
+        Assert.Equal(areKnown, model.Context.KnowsNotices(Junk(), Bystander));
+    }
+
     [Fact]
     public void A_failure_of_dns_counts_like_a_proof() =>
         Assert.False(IsFiled(Train([]), Junk() with { MayBeProved = true }, Bystander));
@@ -139,7 +152,7 @@ public sealed class JunkScoringTests
     private static JunkSample Variant(MessageProfile message, int number, bool isJunk) =>
         new(new(Colleague.Tenant, new(7)), isJunk, [.. message.Features[2..], (uint)(9000 + number)])
         {
-            IsRescue = !isJunk, At = number,
+            Kind = isJunk ? LessonKind.Junk : LessonKind.NotJunk, At = number,
         };
 
     /// <summary>The model passes through its stored form, as on its way to a node.</summary>

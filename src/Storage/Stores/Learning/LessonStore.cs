@@ -194,7 +194,7 @@ internal sealed class LessonStore(ISqlEngine engine)
         new(new(row.Number(1)), new(row.Number(2))), row.Number(3) == (long)LessonKind.Junk,
         MemoryMarshal.Cast<byte, uint>(row.Octets(4)).ToArray())
     {
-        IsRescue = row.Number(3) == (long)LessonKind.NotJunk,
+        Kind = (LessonKind)row.Number(3),
         At = row.Number(5),
         Sender = new(row.Number(6), row.Number(7)),
         Style = new((int)row.Number(8), row.Number(9) != 0),
