@@ -50,7 +50,7 @@ class Result(NamedTuple):
 def started(command: list[str], port: int, environment: dict[str, str] | None = None) -> Iterator[int]:
     with subprocess.Popen(command, env=os.environ | (environment or {}), stdout=subprocess.DEVNULL) as process:
         try:
-            wait_for_port(port)
+            wait_for_port(port, seconds=300)  # rspamd compiles its rules first
             yield process.pid
         finally:
             process.terminate()

@@ -43,8 +43,8 @@ def isolate() -> None:
         run("ip", "route", "add", "local", f"{network}.0/24", "dev", "lo")
 
 
-def wait_for_port(port: int, host: str = "127.0.0.1") -> None:
-    for _ in range(300):
+def wait_for_port(port: int, host: str = "127.0.0.1", seconds: int = 30) -> None:
+    for _ in range(seconds * 10):
         with contextlib.suppress(ConnectionRefusedError), socket.create_connection((host, port)):
             return
         time.sleep(0.1)
