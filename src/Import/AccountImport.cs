@@ -2,6 +2,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Passes;
 using MailCluster.Import.Acls;
 using MailCluster.Import.Passes;
+using MailCluster.Import.Recognition;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import;
@@ -38,18 +39,17 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
 
         var listed = await ListAsync(folders, report, cancellationToken);
         IsWhole = listed.Count == folders.Count && listed.TrueForAll(static folder => folder.Source.IsComplete);
-        var source = SourceKey.Short(
-            Path.Exists(report.Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(report.Source))
-                : report.Source);
         var marks = await _node.ListMarksAsync(cancellationToken);
-        var history = new PassHistory(source, listed, marks);
-        var unread = folders.Except(listed.Select(static folder => folder.Folder)).ToList();
-        await history.FindMovesAsync(
-            link => report.IsInboxOnly ? !link.HadName(FolderName.Inbox) : unread.Exists(one => link.HadName(one.Name)),
-            cancellationToken);
-        var places = new FolderPlaces(_node, report, history, listed);
+        await new SourceClaims(_node, report, cancellationToken).ClaimAsync(listed, marks);
+        var (history, formerSources) = await CompareAsync(folders, listed, here, marks, cancellationToken);
+        var places = new FolderPlaces(_node, report, history, listed) { IsUnused = here.IsArriving || !here.IsInUse };
         await places.ArrangeAsync(folders, here.Folders, cancellationToken);
-        await new ShareImport(client, _node, report, source).RunAsync(listed, marks, cancellationToken);
+        KeepUnread(folders, listed, history, here.Folders);
+        await new ShareImport(client, _node, report, history.Source, formerSources)
+            .RunAsync(listed, marks, cancellationToken);
+        var settings = new SettingMarks(_node, report, cancellationToken);
+        await settings.LoadAsync(formerSources);
+        await new MetadataImport(_node, report, settings, cancellationToken).RunAsync(listed);
         var (behind, isChanged) = (0L, false);
         foreach (var folder in listed)
         {
@@ -65,7 +65,10 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
 
         Count(listed, after);
-        Deletions = IsMirror && IsWhole ? new MirrorDeletions(_node, report, history, listed, after) : null;
+
+        // A message that was skipped may be one that seems to have vanished from another folder.
+        Deletions = IsMirror && IsWhole && (report.SkippedCount == 0 || history.Deleted().Count == 0)
+            ? new MirrorDeletions(_node, report, history, listed, after) : null;
     }
 
     /// <summary>Performs a dry run without a node: reads the sources and counts their messages.</summary>
@@ -130,6 +133,59 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         {
             report.Skip($"the folder {folder.Name}", fault.Message);
             return false;
+        }
+    }
+
+    /// <summary>Finds out which messages are here already, before anything is copied or deleted.</summary>
+    private async Task<(PassHistory History, string[] FormerSources)> CompareAsync(
+        IReadOnlyList<SourceFolder> folders, List<ListedFolder> listed, PassFolders here, List<MarkView> marks,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            await KeyCollisions.ResolveAsync(report.SourceId, listed, marks, cancellationToken);
+            var history = new PassHistory(report.SourceId, listed, marks);
+            var unread = folders.Except(listed.Select(static folder => folder.Folder)).ToList();
+            await history.FindMovesAsync(
+                link => report.IsInboxOnly ? !link.HadName(FolderName.Inbox)
+                    : unread.Exists(one => link.HadName(one.Name)),
+                cancellationToken);
+            var recognition = new MailRecognition(_node, report, history, listed, here, cancellationToken);
+            return (history, await recognition.RunAsync(marks));
+        }
+        catch (FolderFault fault)
+        {
+            throw new SourceFault($"Nothing was copied, because the mail here could not be compared. {fault.Message}");
+        }
+    }
+
+    /// <summary>Finds the folders of earlier passes whose names still exist at the source, but show no mail.</summary>
+    private void KeepUnread(
+        IReadOnlyList<SourceFolder> folders, List<ListedFolder> listed, PassHistory history,
+        IReadOnlyList<PassFolder> here)
+    {
+        var names = folders.SelectMany(static folder => folder.Messages.UnreadNames).ToList();
+        var unread = (
+            from link in history.Links.Except(listed.Select(static folder => folder.Link).OfType<FolderNote>())
+            join row in here on link.Folder equals row.Number
+            from name in names.Where(each =>
+                link.HadName(each.Name) || (!each.IsParent && FolderName.IsBelow(row.Name, each.Name))).Take(1)
+            select (Row: row, name.IsParent)).ToList();
+        var losing = unread.Count == 0 ? [] : history.Deleted().Select(static mark => mark.Note!.Folder).ToHashSet();
+        foreach (var (row, isParent) in unread.Where(each => losing.Contains(each.Row.Number)))
+        {
+            history.Unread.Add(row.Number);
+            if (isParent)
+            {
+                report.Warn($"{row.Name}: the source has only its subfolders now. Its messages stay here.");
+            }
+            else
+            {
+                IsWhole = false;
+                report.Skip(
+                    $"the folder {row.Name}",
+                    "Its place at the source still exists, but cannot be read as a folder. Repair or remove it there.");
+            }
         }
     }
 

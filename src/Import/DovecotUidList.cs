@@ -25,6 +25,9 @@ internal sealed class DovecotUidList
     /// <summary>The UIDNEXT in the first line. Lines that Dovecot has appended since may have higher UIDs.</summary>
     public uint UidNext { get; private init; }
 
+    /// <summary>The folder's GUID, or null if the first line has none.</summary>
+    public string? FolderGuid { get; private init; }
+
     public int Count => _messages.Count;
 
     /// <exception cref="SourceFault">The file is damaged or has another version.</exception>
@@ -45,6 +48,7 @@ internal sealed class DovecotUidList
 
         var list = new DovecotUidList(uidValidity)
         {
+            FolderGuid = Array.Find(header, word => word is ['G', _, ..])?[1..].ToLowerInvariant(),
             UidNext = Array.Find(header, word => word.StartsWith('N')) is { } given
                 && TryNumber(given.AsSpan(1), out var next) ? next : 1,
         };

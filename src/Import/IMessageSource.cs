@@ -1,4 +1,5 @@
 using MailCluster.Import.Acls;
+using MailCluster.Shared.Imap;
 
 namespace MailCluster.Import;
 
@@ -21,6 +22,12 @@ internal interface IMessageSource
 
     /// <summary>False if messages may be missing from the listing, for example because the folder changed.</summary>
     bool IsComplete => true;
+
+    /// <summary>The names in the mailbox that exist but are not read as folders. Its first folder has them.</summary>
+    IReadOnlyList<UnreadName> UnreadNames => [];
+
+    /// <summary>Says where the mailbox or a linked folder really is, whatever the operator has called it.</summary>
+    IReadOnlyList<string> Places => [];
 
     /// <summary>Describes what the source has dropped or could not read, after it was read.</summary>
     IReadOnlyList<string> Warnings => [];
@@ -69,8 +76,31 @@ internal interface IMessageSource
     /// <exception cref="FolderFault">The list cannot be read.</exception>
     Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) => Task.FromResult<List<AclEntry>?>(null);
 
+    /// <summary>Returns the folder's IMAP METADATA, or null if the source cannot tell.</summary>
+    /// <param name="isOfServer">Asks the inbox for the user's server entries instead.</param>
+    /// <exception cref="FolderFault">The entries cannot be read.</exception>
+    Task<SourceMetadata?> ReadMetadataAsync(bool isOfServer, CancellationToken cancellationToken) =>
+        Task.FromResult<SourceMetadata?>(null);
+
     /// <exception cref="SourceFault">The source cannot be read or has the wrong format.</exception>
     IEnumerable<SourceMessage> Read();
+}
+
+/// <param name="Asked">The names that were asked for, if the source cannot list all entries.</param>
+internal sealed record SourceMetadata(IEnumerable<Annotation> Entries, string[]? Asked = null);
+
+/// <summary>A name that shows no mail, such as an empty mount point. Mail that came from it is never deleted.</summary>
+/// <param name="IsParent">True if there are folders below it. Deleting a parent folder leaves such a name.</param>
+internal sealed record UnreadName(string Name, bool IsParent = false);
+
+/// <summary>A folder that is known to be unreadable before it is opened.</summary>
+internal sealed class UnreadableFolder(string reason) : IMessageSource
+{
+    public long Total => 0;
+
+    public Task OpenAsync(CancellationToken cancellationToken) => Task.FromException(new FolderFault(reason));
+
+    public IEnumerable<SourceMessage> Read() => [];
 }
 
 /// <summary>An error in an import source. The message is shown to the administrator.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using MailCluster.Import.Acls;
+using MailCluster.Import.Passes;
 
 namespace MailCluster.Import;
 
@@ -45,6 +46,12 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     /// <summary>Messages that an earlier run had already imported.</summary>
     public long AlreadyThere { get; set; }
 
+    /// <summary>Those of <see cref="AlreadyThere"/> that had come by another way, and were found by this run.</summary>
+    public long Recognized { get; set; }
+
+    /// <summary>Entries of IMAP METADATA that were set or removed.</summary>
+    public long Metadata { get; set; }
+
     /// <summary>Messages that got the flags that they now have at the source.</summary>
     public long Flagged { get; set; }
 
@@ -72,6 +79,18 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
 
     /// <summary>The first warnings about what was dropped or altered, other than whole messages.</summary>
     public List<string> Warnings { get; } = [];
+
+    /// <summary>See <see cref="MessageNote.Source"/>.</summary>
+    [JsonIgnore]
+    public string SourceId =>
+        SourceKey.Short(Path.Exists(Source) ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(Source)) : Source);
+
+    [JsonIgnore]
+    public SourceSharing Sharing { get; set; }
+
+    /// <summary>True once the deletions of --mirror have run.</summary>
+    [JsonIgnore]
+    public bool IsMirror { get; set; }
 
     [JsonIgnore]
     public bool IsInboxOnly { get; set; }

@@ -151,13 +151,14 @@ internal sealed class ImportRun(
 
     private MovedMessage MoveOf(SourceMessage message, Mark moved) => new(
         FolderDifferences.FlagsFor(moved.Here!, message),
-        new ChangedMark(message.Key, NoteOf(message, moved.Note!.Identity), moved.Key), Target, UidValidity,
-        UidValidity == 0 ? 0 : message.Uid, message.Origin.UniqueId);
+        new ChangedMark(message.Key, NoteOf(message, moved.Note!.Identity, moved.Note.IsBorrowed), moved.Key), Target,
+        UidValidity, UidValidity == 0 ? 0 : message.Uid, message.Origin.UniqueId);
 
-    private string NoteOf(SourceMessage message, string? identity) => new MessageNote(
+    private string NoteOf(SourceMessage message, string? identity, bool isBorrowed = false) => new MessageNote(
         sourceId, Target, MessageNote.FlagsOf(message), MessageNote.HintOf(folder.Source, message), identity)
     {
         IsUnnumbered = folder.Folder.IsInbox && message is { Uid: 0, Origin.UniqueId: null },
+        IsBorrowed = isBorrowed,
     }.ToString();
 
     private async Task SendAsync(IMessageSource source, CancellationToken cancellationToken)

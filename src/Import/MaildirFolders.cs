@@ -11,10 +11,7 @@ namespace MailCluster.Import;
 /// </summary>
 internal static partial class MaildirFolders
 {
-    /// <summary>The maximum directory depth that is searched. It also stops loops of symbolic links.</summary>
-    private const int DepthMax = 32;
-
-    private static readonly string[] Subdirectories = ["cur", "new", "tmp"];
+    private static readonly string[] RuleFiles = [".forward", ".procmailrc", ".mailfilter", ".qmail"];
 
     /// <summary>Returns the inbox, followed by the other folders sorted by name.</summary>
     /// <param name="ids">
@@ -22,18 +19,25 @@ internal static partial class MaildirFolders
     /// </param>
     /// <param name="isPublic">The root is that of a public namespace, which need not have an inbox.</param>
     /// <exception cref="SourceFault">The Maildir cannot be read.</exception>
-    public static IReadOnlyList<SourceFolder> Open(string root, UniqueIdFormat? ids, bool isPublic = false)
+    public static IReadOnlyList<SourceFolder> Open(
+        string root, UniqueIdFormat? ids, bool isPublic = false, MaildirPaths? paths = null)
     {
-        var inbox = isPublic && !IsFolder(root) ? null : new MaildirSource(root, ids);
-        var omissions = new Omissions();
         try
         {
-            var subscribed = ReadSubscriptions(root);
+            paths ??= new(root);
+            var inbox = isPublic && !MaildirWalk.IsFolder(root) ? null : new MaildirSource(root, ids, "", paths);
+            var (walk, subscribed) = (new MaildirWalk(paths), ReadSubscriptions(root));
             List<(SourceFolder, bool, bool)> claims = [];
-            foreach (var (path, levels) in Find(root, "", 0, omissions)
-                .OrderBy(static folder => SourceFolder.NameOf(folder.Levels), StringComparer.Ordinal))
+            foreach (var (path, fault) in walk.Folders.OrderBy(static one => NameOf(one.Path), StringComparer.Ordinal))
             {
-                var (name, messages) = (SourceFolder.NameOf(levels), new MaildirSource(root, null, path));
+                var (name, levels) = (NameOf(path), LevelsOf(path));
+                if (fault is not null)
+                {
+                    claims.Add((new(name, null, false, new UnreadableFolder(fault)), false, false));
+                    continue;
+                }
+
+                var messages = new MaildirSource(root, null, path, paths);
                 var source = messages.Details.ApplyTo(
                     new(name, SourceFolder.UseOf(name), subscribed?.Contains(name) ?? true, messages));
                 messages.Warn(source.Name == name ? SourceFolder.NameWarnings(levels) : []);
@@ -42,15 +46,13 @@ internal static partial class MaildirFolders
 
             if (isPublic && File.Exists(Path.Combine(root, DovecotAclFile.FileName)))
             {
-                omissions.Warnings.Add($"the root's {DovecotAclFile.FileName} was not applied to the folders below.");
+                walk.Warnings.Add($"the root's {DovecotAclFile.FileName} was not applied to the folders below.");
             }
 
             var folders = SourceFolder.WithBestUses(claims);
-            var first = inbox ?? (folders is [{ Messages: MaildirSource other }, ..] ? other
-                : throw new SourceFault($"{root} has no folders."));
-            first.Warn(omissions.Warnings);
-            first.HidesMessages = omissions.HidesMessages;
-            return inbox is null ? folders : [new SourceFolder(FolderName.Inbox, null, true, inbox), .. folders];
+            folders = inbox is null ? folders : [new SourceFolder(FolderName.Inbox, null, true, inbox), .. folders];
+            Complete(root, [.. folders.Select(static folder => folder.Messages).OfType<MaildirSource>()], walk);
+            return folders;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -90,58 +92,22 @@ internal static partial class MaildirFolders
             .ToHashSet();
     }
 
-    /// <summary>Archivers drop empty directories, so other signs of a folder count too.</summary>
-    private static bool IsFolder(string directory) => ((string[])["cur", "new", "maildirfolder"])
-        .Any(sign => Path.Exists(Path.Combine(directory, sign)));
+    private static string[] LevelsOf(string path) =>
+        Decode(path.Split(path.StartsWith('.') ? '.' : Path.DirectorySeparatorChar));
 
-    /// <param name="below">The path relative to the root; empty for the root itself.</param>
-    private static IEnumerable<(string Path, string[] Levels)> Find(
-        string root, string below, int level, Omissions omissions)
+    private static string NameOf(string path) => SourceFolder.NameOf(LevelsOf(path));
+
+    /// <summary>Reads what belongs to the whole Maildir. The first folder reports what was left out.</summary>
+    private static void Complete(string root, List<MaildirSource> sources, MaildirWalk walk)
     {
-        foreach (var folder in Directory.EnumerateDirectories(Path.Combine(root, below)))
-        {
-            var name = Path.GetFileName(folder);
-            var path = Path.Combine(below, name);
-            var isDotted = name.StartsWith('.');
-            if (Subdirectories.Contains(name))
-            {
-                continue;
-            }
-
-            if (WhyLeftOut(folder, isDotted, level) is { } reason)
-            {
-                omissions.Warnings.Add($"the directory {path} was left out: {reason}.");
-                omissions.HidesMessages |= !Directory.Exists(folder);
-                continue;
-            }
-
-            if (IsFolder(folder))
-            {
-                yield return (path, Decode(isDotted ? name.Split('.') : path.Split(Path.DirectorySeparatorChar)));
-            }
-
-            foreach (var deeper in isDotted ? [] : Find(root, path, level + 1, omissions))
-            {
-                yield return deeper;
-            }
-        }
-    }
-
-    private static string? WhyLeftOut(string folder, bool isDotted, int level) =>
-        !Directory.Exists(folder) ? "its name is not in UTF-8, or it was renamed meanwhile"
-        : new DirectoryInfo(folder).LinkTarget is not null && File.Exists(Path.Combine(folder, "dovecot-shared"))
-            ? "it is a link to a shared folder. Import it with its owner, or as a public folder"
-        : level >= DepthMax ? $"it is more than {DepthMax} levels deep"
-        : isDotted && level > 0 ? "it starts with a dot but is not at the top of the Maildir"
-        : isDotted && !IsFolder(folder) && Directory.EnumerateFileSystemEntries(folder).Any()
-            ? "it has neither \"cur\" nor \"new\""
-        : null;
-
-    /// <summary>The directories that were left out. The first folder reports them.</summary>
-    private sealed class Omissions
-    {
-        public List<string> Warnings { get; } = [];
-
-        public bool HidesMessages { get; set; }
+        var first = sources.FirstOrDefault() ?? throw new SourceFault($"{root} has no folders.");
+        var attributes = DovecotAttributes.Read(root, sources.Select(static one => one.FolderGuid), walk.Warnings.Add);
+        sources.ForEach(source => source.Attributes = attributes);
+        first.Warn(walk.Warnings);
+        first.Warn(MaildirPaths.HomesOf(root).SelectMany(static _ => RuleFiles, Path.Combine).Where(File.Exists)
+            .Select(static file => $"{file} has rules for forwarding or filtering, which are not imported."));
+        first.HidesMessages |= walk.HidesMessages;
+        first.UnreadNames = walk.Others.ConvertAll(path => new UnreadName(
+            NameOf(path), walk.Folders.Exists(folder => MaildirPaths.IsWithin(folder.Path, path))));
     }
 }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using MailCluster.Admin.Exports;
 using MailCluster.Import.Acls;
+using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -23,6 +24,7 @@ internal sealed class MaildirSource : IMessageSource
     private readonly DateTime[] _listedAt;
     private readonly string _folder;
     private readonly string _name;
+    private readonly MaildirPaths _paths;
     private readonly DovecotKeywords _keywords;
     private readonly DovecotUidList? _uids;
     private readonly UniqueIdFormat? _format;
@@ -38,8 +40,9 @@ internal sealed class MaildirSource : IMessageSource
     /// <exception cref="SourceFault">
     /// The directory is not a Maildir, or unique-ids were requested and dovecot-uidlist is missing or damaged.
     /// </exception>
-    public MaildirSource(string root, UniqueIdFormat? format, string below = "")
+    public MaildirSource(string root, UniqueIdFormat? format, string below = "", MaildirPaths? paths = null)
     {
+        _paths = paths ?? new(root);
         _folder = Path.Combine(root, below);
         _name = below;
         _format = format;
@@ -76,6 +79,16 @@ internal sealed class MaildirSource : IMessageSource
     }
 
     public FolderDetails Details { get; }
+
+    public string? FolderGuid => _uids?.FolderGuid;
+
+    /// <summary>See <see cref="DovecotAttributes.Read"/>.</summary>
+    public ILookup<string, Annotation>? Attributes { get; set; }
+
+    public IReadOnlyList<UnreadName> UnreadNames { get; set; } = [];
+
+    public IReadOnlyList<string> Places => MaildirPaths.Resolve(Path.Combine(_folder, "cur")) is var real
+        && (_name.Length == 0 || !MaildirPaths.IsWithin(real, _paths.Root)) ? [real] : [];
 
     public long Total => _entries.Count;
 
@@ -122,6 +135,16 @@ internal sealed class MaildirSource : IMessageSource
     public Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) =>
         Task.FromResult<List<AclEntry>?>(DovecotAclFile.Read(_folder));
 
+    public Task<SourceMetadata?> ReadMetadataAsync(bool isOfServer, CancellationToken cancellationToken) =>
+        Task.FromResult((isOfServer ? DovecotAttributes.Server : FolderGuid) is { } guid && Attributes is not null
+            ? new SourceMetadata(Attributes[guid]) : null);
+
+    public Task OpenAsync(CancellationToken cancellationToken) => Subdirectories
+        .Select(place => Path.Combine(_folder, place))
+        .Select(path => File.Exists(path) ? $"{path} does not lead to a directory." : _paths.WhyForeign(path))
+        .FirstOrDefault(static reason => reason is not null) is { } fault
+            ? Task.FromException(new FolderFault(fault)) : Task.CompletedTask;
+
     public void Warn(IEnumerable<string> warnings) => _warnings.AddRange(warnings);
 
     /// <summary>Leaves out the messages that Dovecot has yet to give a UID, and returns their number.</summary>
@@ -163,7 +186,7 @@ internal sealed class MaildirSource : IMessageSource
                     isValid ? uniqueId : null),
                 file.Exists ? file.Length : 0,
                 index + 1,
-                () => MessageFile.Open(Find(entry)))
+                () => Open(Find(entry)))
             {
                 // Earlier versions imported only the inbox.
                 EarlierKeys = _name.Length > 0 ? []
@@ -172,6 +195,7 @@ internal sealed class MaildirSource : IMessageSource
                 Uid = entry.Dovecot?.Uid ?? 0,
                 Keywords = [.. keywords, .. Details.KeywordsOf(entry.Name.Unique)],
                 LosesFlags = !isComplete,
+                HidesKeywords = !isComplete,
             };
         }
     }
@@ -188,6 +212,10 @@ internal sealed class MaildirSource : IMessageSource
             && uids.Zip(uids.Skip(1)).All(static pair => pair.First < pair.Second);
     }
 
+    private OpenedMessage Open(string file) =>
+        new FileInfo(file).LinkTarget is not null && _paths.WhyForeign(file) is { } reason
+            ? throw new SourceFault(reason) : MessageFile.Open(file);
+
     private DateTime[] ChangeTimes() =>
         Array.ConvertAll(Subdirectories, place => Directory.GetLastWriteTimeUtc(Path.Combine(_folder, place)));
 
@@ -198,6 +226,12 @@ internal sealed class MaildirSource : IMessageSource
             yield return "the directory \"cur\" is missing, so the messages that were read may be lost in this copy.";
         }
 
+        if (_entries.Count > 0 && !File.Exists(Path.Combine(_folder, DovecotUidList.FileName)))
+        {
+            yield return $"there is no {DovecotUidList.FileName}, so mail clients will download the folder again. "
+                + "If Dovecot keeps it elsewhere (CONTROL=), copy it into the folder, or import by IMAP.";
+        }
+
         foreach (var (file, content) in Unread.Where(each => Path.Exists(Path.Combine(_folder, each.File))))
         {
             yield return $"{file} has {content}, which are not imported.";
@@ -206,6 +240,7 @@ internal sealed class MaildirSource : IMessageSource
         foreach (var inner in Subdirectories.Select(place => Path.Combine(_folder, place)).Where(Directory.Exists)
             .SelectMany(Directory.EnumerateDirectories))
         {
+            HidesMessages |= !Path.GetFileName(inner).StartsWith('.');
             yield return $"{inner} is a directory among the messages, and was left out.";
         }
 

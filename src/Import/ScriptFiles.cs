@@ -10,22 +10,21 @@ namespace MailCluster.Import;
 /// </param>
 internal sealed record SourceScript(string Name, bool IsActive, Func<byte[]> Read);
 
+/// <param name="IsComplete">False if the user may have other scripts, so that none counts as deleted.</param>
+internal sealed record SourceScripts(IReadOnlyList<SourceScript> Items, bool IsComplete = true);
+
 /// <summary>Finds Sieve scripts on disk.</summary>
 internal static class ScriptFiles
 {
     private const string ActiveLink = ".dovecot.sieve";
     private const string Extension = ".sieve";
 
-    /// <summary>
-    /// Finds the scripts that belong to a Maildir. Dovecot keeps them in the user's home, which is the Maildir itself
-    /// or its parent. A parent that may hold other users' Maildirs is not searched.
-    /// </summary>
-    public static List<SourceScript> BesideMaildir(string maildir)
+    /// <summary>Finds the scripts that belong to a Maildir. Dovecot keeps them in the user's home.</summary>
+    public static SourceScripts BesideMaildir(string maildir)
     {
-        var own = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(maildir)));
-        var found = InHome(own.FullName);
-        return found.Count == 0 && own.Parent is { } home
-            && own.Name.TrimStart('.').ToUpperInvariant() is "MAILDIR" or "MAIL" ? InHome(home.FullName) : found;
+        var homes = MaildirPaths.HomesOf(maildir);
+        var found = homes.Select(InHome).FirstOrDefault(static scripts => scripts.Count > 0) ?? [];
+        return new(found, found.Count > 0 || homes.Exists(static home => Path.Exists(Path.Combine(home, "sieve"))));
     }
 
     /// <param name="path">A home, a directory of scripts, or one script, which is then the active one.</param>
@@ -38,8 +37,8 @@ internal static class ScriptFiles
         }
 
         var directory = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
-        return InHome(path) is [_, ..] found
-            ? found : InDirectory(directory, LinkIn(directory.Parent?.FullName ?? path));
+        var own = InDirectory(directory, LinkIn(path) ?? LinkIn(directory.Parent?.FullName ?? path));
+        return InHome(path) is [_, ..] found && !own.Exists(static script => script.IsActive) ? found : own;
     }
 
     /// <summary>Reads a directory that "mailcluster export" wrote.</summary>
@@ -74,6 +73,12 @@ internal static class ScriptFiles
             .Where(static name => name is not (null or "" or ".."))
             .Select(name => InDirectory(new(Path.Combine(home, name!)), link))
             .FirstOrDefault(static found => found.Count > 0) ?? [];
+        if (link is not null && !scripts.Exists(static script => script.IsActive))
+        {
+            var missing = Unreadable(link, $"{active} leads to {link}, which is not among the user's scripts.");
+            return [.. scripts, missing with { IsActive = true }];
+        }
+
         if (link is not null || !active.Exists)
         {
             return scripts;
@@ -101,13 +106,18 @@ internal static class ScriptFiles
 
     /// <summary>Links are not followed, because a user could point one at another user's scripts.</summary>
     private static List<SourceScript> InDirectory(DirectoryInfo directory, string? link) =>
-        !directory.Exists || directory.LinkTarget is not null ? [] :
+        directory.LinkTarget is not null ? [Unreadable("*", $"{directory} is a link, which is not followed.")]
+        : !directory.Exists ? [] :
         [
             .. directory.EnumerateFiles("*" + Extension)
-                .Where(static file => file.LinkTarget is null && file.Name != ActiveLink)
+                .Where(static file => file.Name != ActiveLink)
                 .OrderBy(static file => file.Name, StringComparer.Ordinal)
-                .Select(file => Of(file.FullName, file.Name == Path.GetFileName(link))),
+                .Select(file => file.LinkTarget is null ? Of(file.FullName, file.Name == Path.GetFileName(link))
+                    : Unreadable(file.Name, $"{file} is a link, which is not followed.")),
         ];
+
+    private static SourceScript Unreadable(string file, string reason) =>
+        Of(file, isActive: false) with { Read = () => throw new CommandException(ExitCode.NoInput, reason) };
 
     /// <summary>A pipe or a device has the length 0, and opening it could block.</summary>
     private static SourceScript Of(string file, bool isActive) => new(

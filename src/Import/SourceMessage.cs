@@ -26,6 +26,9 @@ internal sealed record SourceMessage(
     /// <summary>True if the message has flags or keywords that cannot be stored.</summary>
     public bool LosesFlags { get; init; }
 
+    /// <summary>True if the message has keywords whose names could not be read.</summary>
+    public bool HidesKeywords { get; init; }
+
     /// <summary>True for a deleted message or a metadata entry, which are not imported.</summary>
     public bool IsLeftOut { get; init; }
 }

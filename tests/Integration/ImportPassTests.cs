@@ -78,6 +78,71 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
             name => Assert.Equal((name, 0), (name, idle[name]!.GetValue<int>())));
     }
 
+    [Fact]
+    public void Passes_that_alternate_between_Maildir_and_IMAP_copy_each_message_once_with_namespaces_and_metadata()
+    {
+        int seed = TestSeed.Get();
+        output.WriteLine($"MAILCLUSTER_SEED={seed}");
+        (Random random, CancellationToken token) = (new(seed), TestContext.Current.CancellationToken);
+        using Dovecot dovecot = new(_workplace, hasImap: true, settings: $$"""
+            mail_fsync = never
+            imap_metadata = yes
+            mail_attribute_dict = file:{{_workplace.File("mail")}}/%u/dovecot-attributes
+            namespace inbox {
+              inbox = yes
+            }
+            namespace vault {
+              prefix = Vault.
+              list = no
+              location = maildir:{{_workplace.File("mail")}}/vault
+            }
+            namespace again {
+              prefix = mail.
+              list = no
+              alias_for =
+            }
+            """);
+        NodeSettings settings = new(_workplace);
+        settings.Root["Imap"] = JsonNode.Parse("""
+            { "Bindings": [ { "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" } ] }
+            """);
+        using Node node = Node.Start(settings);
+        string password = _workplace.Write("password", Dovecot.Password);
+        string[] imap = ["imap", "--from", dovecot.Imap.ToString(), "--insecure", "--password-file", password];
+        string[] maildir = ["maildir", dovecot.Maildir(User)];
+        dovecot.Admin("mailbox create", User, "Vault.2019");
+        dovecot.SaveInto(User, "Vault.2019", "Subject: old\r\n\r\nbody\r\n");
+        using ImapClient old = Connect(dovecot.Imap, Dovecot.Password);
+        IMailFolder[] folders = [old.Inbox!, Create(old, "Work")];
+        foreach (string[] source in (string[][])[imap, maildir, imap, [.. imap, "--user", User.ToUpperInvariant()]])
+        {
+            for (int change = 0; change < 12; change++)
+            {
+                Append(folders[change % 2]);
+                ChangeMessage(folders[random.Next(2)], folders[random.Next(2)], random);
+            }
+
+            string name = NewName();
+            folders[1].Rename(folders[1].ParentFolder!, name, token);
+            folders[1].SetMetadata([new(MetadataTag.SharedComment, $"{name}\r\n")], token);
+            old.SetMetadata([new(MetadataTag.PrivateComment, name)], token);
+
+            output.WriteLine(Pass(node, source).ToJsonString());
+
+            Dictionary<string, ImapFolderContent> here =
+                ImapMailbox.Read(node.Endpoint("imaps"), User, Node.Password(1));
+            Assert.All(
+                ImapMailbox.Read(dovecot.Imap, User, Dovecot.Password),
+                there => Assert.Equal(there.Value.Messages, here[there.Key].Messages));
+            Assert.Equal(
+                [name, "INBOX", "Vault/2019"],
+                here.Keys.Where(key => here[key].Messages.Count > 0).Order(StringComparer.Ordinal));
+            using ImapClient client = Connect(node.Endpoint("imaps"), Node.Password(1));
+            Assert.Equal(name, client.GetMetadata(MetadataTag.PrivateComment, token));
+            Assert.Equal($"{name}\r\n", client.GetFolder(name, token).GetMetadata(MetadataTag.SharedComment, token));
+        }
+    }
+
     private static ImapClient Connect(IPEndPoint imap, string password)
     {
         ImapClient client = new()

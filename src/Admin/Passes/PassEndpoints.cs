@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Mvc;
 
 namespace MailCluster.Admin.Passes;
 
-/// <summary>The routes of <see cref="PassOperations"/>.</summary>
+/// <summary>The routes of <see cref="PassOperations"/> and <see cref="PassLookups"/>.</summary>
 internal static class PassEndpoints
 {
     /// <summary>This is enough for the UIDs of a million messages.</summary>
@@ -21,6 +21,24 @@ internal static class PassEndpoints
                 (string address, string? after, Caller caller, PassOperations passes, CancellationToken cancel) =>
                     passes.ListMarksAsync(caller, address, after, cancel).OkAsync())
             .Describe("listPassMarks", "Lists what earlier passes of an import have uploaded", 404);
+        api.MapGet("/mailboxes/{address}/pass/messages",
+                (string address, long? after, Caller caller, PassLookups lookups, CancellationToken cancel) =>
+                    lookups.ListMessagesAsync(caller, address, after ?? 0, cancel).OkAsync())
+            .Describe("listPassMessages", "Lists the messages that an import need not upload", 404);
+        api.MapGet("/mailboxes/{address}/pass/digests",
+                (string address, string? numbers, Caller caller, PassLookups lookups, CancellationToken cancel) =>
+                    lookups.DigestAsync(caller, address, numbers, cancel).OkAsync())
+            .Describe("listPassDigests", "Computes the digests by which an import recognizes messages", 404)
+            .WithDescription($"Give at most {PassLookups.ItemsMax} numbers, separated by commas.");
+        api.MapGet("/mailboxes/{address}/pass/owners",
+                (string address, string? keys, Caller caller, PassLookups lookups, CancellationToken cancel) =>
+                    lookups.FindOwnersAsync(caller, address, keys, cancel).OkAsync())
+            .Describe("listPassOwners", "Lists the other mailboxes that a source was imported into", 404)
+            .WithDescription($"Give at most {PassLookups.ItemsMax} keys of marks, separated by commas.");
+        api.MapGet("/mailboxes/{address}/pass/metadata",
+                (string address, Caller caller, PassLookups lookups, CancellationToken cancel) =>
+                    lookups.ListMetadataAsync(caller, address, cancel).OkAsync())
+            .Describe("listPassMetadata", "Lists the IMAP metadata of a mailbox for an import", 404);
         api.MapPost("/mailboxes/{address}/pass/changes",
                 (string address, PassChanges changes, Caller caller, PassOperations passes, CancellationToken cancel) =>
                     passes.ChangeAsync(caller, address, changes, cancel).OkAsync())

@@ -19,7 +19,8 @@ internal sealed record PassFolder(
 internal sealed record PassFolders(
     IReadOnlyList<PassFolder> Folders,
     [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished,
-    [property: Description("The user has finished a move, or has logged in here")] bool IsInUse);
+    [property: Description("The user has finished a move, or has logged in here")] bool IsInUse,
+    [property: Description("The user is moving here, and cannot use the mailbox yet")] bool IsArriving = false);
 
 internal sealed record MarkedMessage(
     int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords);
@@ -31,6 +32,26 @@ internal sealed record MarkView(
     IReadOnlyList<MarkedMessage> Messages);
 
 internal sealed record MarkPage(IReadOnlyList<MarkView> Items, string? Next);
+
+internal sealed record PresentMessage(
+    MarkedMessage State, long Octets, [property: Description("The arrival date in Unix seconds")] long Date);
+
+internal sealed record PresentPage(IReadOnlyList<PresentMessage> Items, long? Next);
+
+internal sealed record ContentDigests(
+    [property: Description("In the order of the request; empty for a message that is gone. Ask again for any rest")]
+    IReadOnlyList<string> Items);
+
+internal sealed record MarkOwner(string Key, string Note, string Address);
+
+internal sealed record MarkOwners(IReadOnlyList<MarkOwner> Items);
+
+internal sealed record MetadataEntry(
+    [property: Description("0 for an entry of the server")] int Folder,
+    string Name,
+    [property: Description("Null removes the entry")] byte[]? Value = null);
+
+internal sealed record MetadataEntries(IReadOnlyList<MetadataEntry> Items);
 
 internal sealed record RenamedFolder(int Folder, string Name);
 
@@ -46,7 +67,8 @@ internal sealed record DeletedMessage(long Number, long ModSeq, string Key);
 internal sealed record ChangedMark(
     string Key,
     [property: Description("Null deletes the key")] string? Note = null,
-    [property: Description("The key that this one replaces")] string? FormerKey = null);
+    [property: Description("The key that this one replaces")] string? FormerKey = null,
+    [property: Description("A stored message that the new key stands for")] long? Number = null);
 
 internal sealed record PassChanges(
     IReadOnlyList<RenamedFolder>? Renames = null,
@@ -56,7 +78,8 @@ internal sealed record PassChanges(
     IReadOnlyList<DeletedMessage>? Deletions = null,
     [property: Description("Only empty folders without subfolders or special use are deleted")]
     IReadOnlyList<int>? DeletedFolders = null,
-    IReadOnlyList<ChangedMark>? Marks = null);
+    IReadOnlyList<ChangedMark>? Marks = null,
+    IReadOnlyList<MetadataEntry>? Metadata = null);
 
 internal sealed record PassResult([property: Description("The number of messages and folders changed")] int Changed);
 
@@ -72,6 +95,10 @@ internal sealed record UidResult([property: Description("False if a client has o
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(PassFolders))]
 [JsonSerializable(typeof(MarkPage))]
+[JsonSerializable(typeof(PresentPage))]
+[JsonSerializable(typeof(ContentDigests))]
+[JsonSerializable(typeof(MarkOwners))]
+[JsonSerializable(typeof(MetadataEntries))]
 [JsonSerializable(typeof(PassChanges))]
 [JsonSerializable(typeof(PassResult))]
 [JsonSerializable(typeof(SourceUids))]

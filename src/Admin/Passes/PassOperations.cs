@@ -16,7 +16,7 @@ namespace MailCluster.Admin.Passes;
 /// </summary>
 internal sealed class PassOperations(
     CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, MoveStore moveStore,
-    AuditLog auditLog)
+    IAnnotationStore annotations, AuditLog auditLog)
 {
     public const int ChangesMax = 1000;
 
@@ -42,7 +42,8 @@ internal sealed class PassOperations(
                     row.Counts.Octets))],
                 IsMoveFinished(user),
                 IsMoveFinished(user)
-                    || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty);
+                    || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty,
+                MailboxRules.Allows(MailboxAction.Overwrite, user.Move));
         });
 
     public Task<Outcome<MarkPage>> ListMarksAsync(
@@ -87,7 +88,8 @@ internal sealed class PassOperations(
             await auditLog.RecordAsync(audit, cancellationToken);
             try
             {
-                var writer = new PassWriter(user.Id.Mailbox, store.Folders, folders, marks, cancellationToken);
+                var writer = new PassWriter(
+                    user.Id.Mailbox, store.Folders, folders, marks, annotations, cancellationToken);
                 return new PassResult(await writer.ApplyAsync(changes));
             }
             catch (AskFailedException)
@@ -110,7 +112,8 @@ internal sealed class PassOperations(
             await auditLog.RecordAsync(audit, cancellationToken);
             try
             {
-                var writer = new PassWriter(user.Id.Mailbox, store.Folders, folders, marks, cancellationToken);
+                var writer = new PassWriter(
+                    user.Id.Mailbox, store.Folders, folders, marks, annotations, cancellationToken);
                 return new UidResult(await writer.KeepUidsAsync(uids));
             }
             catch (AskFailedException)
@@ -121,7 +124,7 @@ internal sealed class PassOperations(
 
     private static bool IsMoveFinished(AccountRecord user) => user.Move == MoveState.Finished;
 
-    private static MarkedMessage ViewOf(PlacedMessage placed) => new(
+    public static MarkedMessage ViewOf(PlacedMessage placed) => new(
         placed.Folder.Value, placed.Message.Number.Value, placed.Message.Uid.Value, placed.Message.ModSeq.Value,
         UploadHeaders.Write(placed.Message.Flags), placed.Keywords);
 
@@ -131,7 +134,7 @@ internal sealed class PassOperations(
         int?[] counts =
         [
             changes.Renames?.Count, changes.Subscriptions?.Count, changes.Flags?.Count, moves.Count,
-            changes.Deletions?.Count, changes.DeletedFolders?.Count, changes.Marks?.Count,
+            changes.Deletions?.Count, changes.DeletedFolders?.Count, changes.Marks?.Count, changes.Metadata?.Count,
         ];
         var names = (changes.Renames ?? []).Select(static rename => rename.Name)
             .Concat((changes.Subscriptions ?? []).Select(static subscription => subscription.Name));

@@ -3,6 +3,7 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Uploads;
 using MailCluster.Shared;
+using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores;
@@ -12,7 +13,7 @@ namespace MailCluster.Admin.Passes;
 /// <summary>Makes the changes of one request of a pass. Each change can be repeated safely.</summary>
 /// <exception cref="AskFailedException">Thrown by any method if the mailbox cannot be changed now.</exception>
 internal sealed class PassWriter(
-    MailboxId mailbox, IFolderStore store, OpenFolders folders, ImportMarkStore marks,
+    MailboxId mailbox, IFolderStore store, OpenFolders folders, ImportMarkStore marks, IAnnotationStore annotations,
     CancellationToken cancellationToken)
 {
     /// <summary>A folder's own messages get new UIDs in one commit, which must not delay other mail for long.</summary>
@@ -46,11 +47,18 @@ internal sealed class PassWriter(
             changed += await DeleteAsync(new FolderId(folder)) ? 1 : 0;
         }
 
+        foreach (var entry in changes.Metadata ?? [])
+        {
+            changed += await SetAsync(entry) ? 1 : 0;
+        }
+
         // The notes come last. If they are lost, the next pass finds that both sides agree and writes them again.
         if (changes.Marks is { Count: > 0 } notes)
         {
             await marks.WriteAsync(
-                mailbox, [.. notes.Select(static mark => (mark.Key, mark.Note, mark.FormerKey))], cancellationToken);
+                mailbox,
+                [.. notes.Select(static mark => new MarkWrite(mark.Key, mark.Note, mark.FormerKey, mark.Number))],
+                cancellationToken);
         }
 
         return changed;
@@ -119,6 +127,14 @@ internal sealed class PassWriter(
         folder != FolderId.Inbox && (await folders.FindAsync(mailbox, name, cancellationToken))?.Find(name) is null
         && await SendAsync(new MailboxChange.RenameFolders([(folder, name)])) == ChangeOutcome.Done;
 
+    private async Task<bool> SetAsync(MetadataEntry entry)
+    {
+        var row = (await ListAsync()).FirstOrDefault(each => each.Id.Value == entry.Folder);
+        return (row is not null || entry.Folder == 0) && entry.Value is not { Length: > Annotation.ValueOctetsMax }
+            && Annotation.Normalize(entry.Name, isPrefix: false) is { } name && Annotation.IsWritable(name, row is null)
+            && await annotations.WriteAsync(mailbox, row, [new(name, entry.Value)]) is { Outcome: ChangeOutcome.Done };
+    }
+
     private async Task<int> SetFlagsAsync(IReadOnlyList<ChangedFlags> sets)
     {
         var changed = 0;
@@ -181,7 +197,7 @@ internal sealed class PassWriter(
             if (await SendAsync(remove) == ChangeOutcome.Done)
             {
                 await marks.WriteAsync(
-                    mailbox, [.. same.Select(static each => (each.Change.Key, (string?)null, (string?)null))],
+                    mailbox, [.. same.Select(static each => new MarkWrite(each.Change.Key))],
                     CancellationToken.None);
                 changed += remove.Numbers.Length;
             }

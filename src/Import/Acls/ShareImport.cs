@@ -14,7 +14,9 @@ internal sealed record ImportedShare(string Folder, string Grantee, string Right
 /// Carries the rights on a mailbox's folders over. A mark records each grant as the source had it. A later pass
 /// therefore follows the source, but does not bring back a right that was taken away here.
 /// </summary>
-internal sealed class ShareImport(AdminClient client, PassClient node, ImportReport report, string source)
+/// <param name="formerSources">Other names of the source, whose marks it takes over.</param>
+internal sealed class ShareImport(
+    AdminClient client, PassClient node, ImportReport report, string source, string[] formerSources)
 {
     private const string Kind = "acl";
 
@@ -54,15 +56,19 @@ internal sealed class ShareImport(AdminClient client, PassClient node, ImportRep
             List<ChangedMark> changed = [];
             foreach (var grantee in wanted.Keys.Union(held.Keys))
             {
-                var key = SourceKey.Of(Kind, Invariant($"{source}\n{same.Key}\n{grantee}"));
-                var (before, now) = (last.GetValueOrDefault(key), wanted.GetValueOrDefault(grantee));
+                var keys = formerSources.Append(source)
+                    .Select(each => SourceKey.Of(Kind, Invariant($"{each}\n{same.Key}\n{grantee}"))).ToList();
+                var (key, lastKey) = (keys[^1], keys.Find(last.ContainsKey) ?? keys[^1]);
+                var (before, now) = (last.GetValueOrDefault(lastKey), wanted.GetValueOrDefault(grantee));
                 var here = held.GetValueOrDefault(grantee);
 
                 // A grant that was changed here loses what the source has withdrawn, and gains nothing.
                 var rights = here == before ? now : here & ~(before & ~now);
-                if (now != before && (rights == here || await TrySetAsync(name, grantee, rights, cancellationToken)))
+                if ((now != before || lastKey != key)
+                    && (rights == here || await TrySetAsync(name, grantee, rights, cancellationToken)))
                 {
                     changed.Add(new(key, $"{Kind} {RightsText.Format(now)}".TrimEnd()));
+                    changed.AddRange(lastKey == key ? [] : [new(lastKey)]);
                 }
             }
 

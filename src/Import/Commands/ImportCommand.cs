@@ -3,6 +3,7 @@ using MailCluster.Actors.Collections;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.SharedMailboxes;
+using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import.Commands;
@@ -80,11 +81,13 @@ internal static class ImportCommand
                 await RequireSharedAsync(client, common.MailboxOf(arguments)!, cancellationToken);
             }
 
+            var paths = new MaildirPaths(folder) { FollowsAll = common.SharingOf(arguments) == SourceSharing.Allowed };
             await RunAsync(
                 common, arguments, terminal, folder,
-                () => isInboxOnly ? Inbox(new MaildirSource(folder, ids)) : MaildirFolders.Open(folder, ids, isRoot),
-                () => Scripts(arguments.GetValue(sieve))
-                    ?? (isInboxOnly || isRoot ? [] : ScriptFiles.BesideMaildir(folder)),
+                () => isInboxOnly ? Inbox(new MaildirSource(folder, ids, "", paths))
+                    : MaildirFolders.Open(folder, ids, isRoot, paths),
+                () => arguments.GetValue(sieve) is null && !isInboxOnly && !isRoot
+                    ? ScriptFiles.BesideMaildir(folder) : Scripts(arguments.GetValue(sieve)),
                 isInboxOnly, cancellationToken);
         });
         return command;
@@ -117,7 +120,7 @@ internal static class ImportCommand
             var takesIds = arguments.GetValue(uidl) is not null;
             return RunAsync(
                 common, arguments, terminal, file, () => Inbox(new MboxSource(file, quoting, takesIds)),
-                () => Scripts(arguments.GetValue(sieve)) ?? [], false, cancellationToken);
+                () => Scripts(arguments.GetValue(sieve)), false, cancellationToken);
         });
         return command;
     }
@@ -128,11 +131,11 @@ internal static class ImportCommand
             + $"Default: {preset}",
     };
 
-    private static List<SourceScript>? Scripts(string? path) =>
-        path is null ? null : path == "none" ? [] : ScriptFiles.At(path);
+    private static SourceScripts? Scripts(string? path) =>
+        path is null or "none" ? null : new(ScriptFiles.At(path), Directory.Exists(path));
 
     /// <summary>Scripts that cannot be listed do not keep the mail from being imported.</summary>
-    private static List<SourceScript> Find(Func<List<SourceScript>> scripts, ImportReport report)
+    private static SourceScripts? Find(Func<SourceScripts?> scripts, ImportReport report)
     {
         try
         {
@@ -141,7 +144,7 @@ internal static class ImportCommand
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
             report.Scripts.Add(new("*", ImportedScript.Failed, Reason: fault.Message));
-            return [];
+            return null;
         }
     }
 
@@ -150,7 +153,7 @@ internal static class ImportCommand
 
     private static async Task RunAsync(
         ImportOptions options, ParseResult arguments, Terminal terminal, string path,
-        Func<IReadOnlyList<SourceFolder>> open, Func<List<SourceScript>> findScripts, bool isInboxOnly,
+        Func<IReadOnlyList<SourceFolder>> open, Func<SourceScripts?> findScripts, bool isInboxOnly,
         CancellationToken cancellationToken)
     {
         using var client = options.Target.Connect(arguments);
@@ -160,6 +163,7 @@ internal static class ImportCommand
         };
         var report = await ReportAsync(
             client, options.MailboxOf(arguments)!, path, options.IsDryRun(arguments), cancellationToken);
+        report.Sharing = options.SharingOf(arguments);
         try
         {
             var (folders, scripts) = (open(), Find(findScripts, report));
@@ -169,8 +173,10 @@ internal static class ImportCommand
             }
 
             await screen.RunAsync(client, report, folders, cancellationToken);
-            report.Scripts.AddRange(
-                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, report.DryRun, cancellationToken));
+            if (scripts is not null)
+            {
+                await new ScriptPass(client, report, cancellationToken).RunAsync(scripts);
+            }
         }
         catch (SourceFault fault)
         {

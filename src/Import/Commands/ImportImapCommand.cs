@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Import.Imap;
+using MailCluster.Import.Passes;
 using MailCluster.Import.Users;
 
 namespace MailCluster.Import.Commands;
@@ -138,10 +139,17 @@ internal sealed class ImportImapCommand
         var common = users.Any(static user => user.Password is null) ? PasswordOf(arguments, "other users") : "";
         List<ImportReport> reports = [];
         List<SkippedMessage> failed = [];
+        var shared = _common.SharingOf(arguments) == SourceSharing.Allowed ? []
+            : SourceClaims.FindShared(users.Select(user => (user.Mailbox, (string?)server.PlaceOf(user.User))));
         foreach (var user in users)
         {
             try
             {
+                if (shared.TryGetValue(user.Mailbox, out var problem))
+                {
+                    throw new SourceFault(problem);
+                }
+
                 reports.Add(await ImportAsync(
                     client, server, user, user.Password ?? common, arguments, cancellationToken));
                 if (!isJson)
@@ -180,7 +188,7 @@ internal sealed class ImportImapCommand
     {
         var report = await ImportCommand.ReportAsync(
             client, user.Mailbox, $"{user.User} at {server}", _common.IsDryRun(arguments), cancellationToken);
-        report.MailboxesByLogin = _mailboxes;
+        (report.MailboxesByLogin, report.Sharing) = (_mailboxes, _common.SharingOf(arguments));
         using var account = _access.Open(arguments, server, user.User, password);
         account.IsPublic = arguments.GetValue(_public);
         if (account.IsPublic)
@@ -201,8 +209,7 @@ internal sealed class ImportImapCommand
         if (SieveServerOf(arguments) is { } sieve)
         {
             var scripts = await ManageSieveSource.ReadAsync(sieve, user.User, password, cancellationToken);
-            report.Scripts.AddRange(
-                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, report.DryRun, cancellationToken));
+            await new ScriptPass(client, report, cancellationToken).RunAsync(new(scripts));
         }
 
         return report;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
+using MailCluster.Import.Passes;
 
 namespace MailCluster.Import.Commands;
 
@@ -39,6 +40,8 @@ internal sealed class ImportOptions
         Description = "Lets --mirror delete a large part of a mailbox without asking",
     };
 
+    private readonly Option<bool> _sameSource = SameSourceOption();
+
     /// <param name="isOneMailbox">False if the command accepts a list of accounts instead of --mailbox.</param>
     /// <param name="canMirror">False if the source cannot tell which messages were deleted.</param>
     public ImportOptions(Command command, bool isOneMailbox = true, bool canMirror = true)
@@ -50,6 +53,7 @@ internal sealed class ImportOptions
         {
             command.Add(_mirror);
             command.Add(_yes);
+            command.Add(_sameSource);
         }
 
         command.Add(_json);
@@ -59,6 +63,14 @@ internal sealed class ImportOptions
     public Option<string?> Mailbox => _mailbox;
 
     public AdminTarget Target { get; } = new();
+
+    public static Option<bool> SameSourceOption() => new(SourceClaims.Option)
+    {
+        Description = "Lets one source go into several mailboxes, and follows links into other Maildirs",
+    };
+
+    public SourceSharing SharingOf(ParseResult arguments) => arguments.GetValue(_sameSource) ? SourceSharing.Allowed
+        : MailboxOf(arguments) is null ? SourceSharing.Refused : SourceSharing.WithinDomain;
 
     /// <summary>Returns null if a list of accounts was given instead.</summary>
     public string? MailboxOf(ParseResult arguments) => arguments.GetValue(_mailbox);

@@ -167,6 +167,8 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
         var were = report.DryRun ? "would be" : "were";
         (long Count, string Text)[] lines =
         [
+            (report.Recognized, "messages had come here by another way, and were recognized."),
+            (report.Metadata, $"metadata entries {were} changed."),
             (report.Flagged, $"messages {were} given the flags that they have at the source."),
             (report.Moved, $"messages {were} moved."),
             (report.Deleted, $"messages {were} deleted."),

@@ -4,6 +4,7 @@ using MailCluster.Admin.Exports;
 using MailCluster.Admin.Moves;
 using MailCluster.Import.Imap;
 using MailCluster.Import.Moves;
+using MailCluster.Import.Passes;
 using MailCluster.Import.Users;
 using static System.FormattableString;
 
@@ -100,6 +101,8 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         Description = "Includes finished users, to fetch mail that has reached the old server late. Deletes nothing",
     };
 
+    private readonly Option<bool> _sameSource = ImportOptions.SameSourceOption();
+
     public static Command Make(Terminal terminal, AdminTarget target) => new MoveRunCommand(terminal, target).Create();
 
     private Command Create()
@@ -107,7 +110,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         var command = new Command("run", "Imports the mail of many users, and compares each folder with its source")
         {
             _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure, _cluster,
-            _token, _export, _parallel, _mirror, _yes, _dryRun, _finish, _late,
+            _token, _export, _parallel, _mirror, _yes, _dryRun, _finish, _late, _sameSource,
         };
         var access = new ImapAccessOptions(terminal, command);
         var (selection, json) = (new MoveSelection(command), JsonOption.ForArray(terminal));
@@ -157,10 +160,17 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         {
             MaxDegreeOfParallelism = arguments.GetValue(_parallel), CancellationToken = cancellationToken,
         };
+        var shared = SourceClaims.FindShared(mailboxes.Select(each => (each.Mailbox, source.PlaceOf(each.Mailbox))));
         await Parallel.ForEachAsync(mailboxes, options, async (mailbox, cancel) =>
         {
-            await new MailboxMove(client, source, plan, mailbox, () => screen.Progress(mailbox), TimeProvider.System)
-                .RunAsync(cancel);
+            mailbox.Problem = shared.GetValueOrDefault(mailbox.Mailbox);
+            if (mailbox.Problem is null)
+            {
+                await new MailboxMove(
+                    client, source, plan, mailbox, () => screen.Progress(mailbox), TimeProvider.System)
+                    .RunAsync(cancel);
+            }
+
             screen.Done(mailbox);
         });
         screen.Report();
@@ -227,7 +237,10 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
         return new MaildirMoveSource(
             client, arguments.GetValue(_maildir)!,
             UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
-                ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}."));
+                ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}."))
+        {
+            AllowsSameSource = arguments.GetValue(_sameSource),
+        };
     }
 
     private ImapMoveSource ImapOf(AdminClient client, ImapAccessOptions access, ParseResult arguments)
@@ -242,6 +255,7 @@ internal sealed class MoveRunCommand(Terminal terminal, AdminTarget target)
             ? Read(file, static text => text.Split('\n')[0].TrimEnd('\r')) : EnvironmentText.Password(PasswordVariable);
         return new(client, server, LoginOf, (user, password) => access.Open(arguments, server, user, password))
         {
+            AllowsSameSource = arguments.GetValue(_sameSource),
             Pop3 = ServerOf(_pop3From, Pop3UniqueIds.Port),
             Sieve = ServerOf(_sieveFrom, ManageSieveSource.Port),
             MailboxesByLogin = ImapAccountList.MailboxesOf(listed.SelectMany(static same => same)),

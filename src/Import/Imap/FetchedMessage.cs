@@ -1,10 +1,13 @@
 using Microsoft.Win32.SafeHandles;
+using MimeKit;
 
 namespace MailCluster.Import.Imap;
 
 /// <summary>A downloaded message, held in memory or in an unlinked temporary file that Dispose closes.</summary>
 internal sealed class FetchedMessage : IDisposable
 {
+    private const int NoticeOctetsMax = 16 * 1024;
+
     private readonly byte[]? _memory;
     private readonly SafeFileHandle? _file;
 
@@ -22,8 +25,10 @@ internal sealed class FetchedMessage : IDisposable
     public void Dispose() => _file?.Dispose();
 
     /// <summary>Opens the message for reading. It can be opened again if it has to be resent.</summary>
-    /// <exception cref="SourceFault">The message is empty.</exception>
+    /// <exception cref="SourceFault">The message is empty, or a notice in its place.</exception>
     public OpenedMessage Open() => Octets == 0 ? throw new SourceFault("The message is empty.")
+        : IsNotice() ? throw new SourceFault(
+            "Exchange cannot convert the item for IMAP, and sent a notice in its place. Export it with Outlook.")
         : new OpenedMessage(
             new StoredFormStream(
                 _memory is null ? new Reader(_file!) : new MemoryStream(_memory), Octets, MboxQuoting.None),
@@ -40,6 +45,33 @@ internal sealed class FetchedMessage : IDisposable
         }
 
         Octets = from;
+    }
+
+    /// <summary>
+    /// The notice has a sender without an address, and no trace fields. Of its subject, only the protocol's name is
+    /// compared, because the rest may be translated.
+    /// </summary>
+    private bool IsNotice()
+    {
+        if (Octets > NoticeOctetsMax)
+        {
+            return false;
+        }
+
+        var octets = _memory ?? new byte[Octets];
+        _ = _file is null ? 0 : RandomAccess.Read(_file, octets, 0);
+        try
+        {
+            return octets.AsSpan().IndexOf("Microsoft Exchange Server"u8) >= 0
+                && HeaderList.Load(new MemoryStream(octets)) is var header && !header.Contains(HeaderId.Received)
+                && header[HeaderId.From]?.TrimStart('"') is { } from && !from.Contains('@')
+                && from.StartsWith("Microsoft Exchange Server", StringComparison.Ordinal)
+                && header[HeaderId.Subject]?.Contains("IMAP4", StringComparison.Ordinal) == true;
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
     }
 
     private sealed class Reader(SafeFileHandle file) : ReadOnlyStream

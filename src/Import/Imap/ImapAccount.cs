@@ -26,6 +26,14 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     private readonly ImapPacing _pacing = new(time);
+    private readonly ImapMetadata _metadata = new();
+
+    /// <summary>The names in the last listing that are not read as folders.</summary>
+    private readonly List<string> _unread = [];
+
+    /// <summary>The namespaces that the server has refused to list.</summary>
+    private readonly List<SourceFolder> _refused = [];
+
     private ImapClient? _client;
     private bool _hasLoggedIn;
     private bool _isGmail;
@@ -70,17 +78,27 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             leftOut("All Mail (hidden from IMAP in Gmail's settings, so archived mail without a label is missing)");
         }
 
-        return SourceFolder.WithBestUses([.. listed.Select(folder =>
+        var places = IsPublic ? [] : await server.PlacesOfAsync(user, cancellationToken);
+        var unread = _unread.ConvertAll(
+            name => new UnreadName(name, listed.Exists(folder => FolderName.IsBelow(folder.Name, name))));
+        var folders = SourceFolder.WithBestUses([.. listed.Select((folder, index) =>
         {
             var name = gmail is null ? folder.Name
                 : GmailLabels.NameOf(folder.Name, folder.Attributes, listed.Select(static other => other.Name));
             var labels = CopiesLabels && !folder.Attributes.HasFlag(FolderAttributes.All) ? null : gmail;
             var (declared, count) = (UseOf(folder.Attributes), labels?.CountOf(folder.Path) ?? folder.Count);
-            var messages = new ImapFolderSource(this, folder.Path, count) { Labels = labels, Gmail = gmail };
+            var messages = new ImapFolderSource(this, folder.Path, count)
+            {
+                Labels = labels,
+                Gmail = gmail,
+                Places = index == 0 ? places : [],
+                UnreadNames = index == 0 ? unread : [],
+            };
             return (
                 new SourceFolder(name, declared ?? SourceFolder.UseOf(name), folder.IsSubscribed, messages),
                 declared is not null, count > 0);
         })]);
+        return [.. folders, .. _refused];
     }
 
     /// <summary>Opens a folder and runs a read operation on it. The operation is repeated after a reconnect.</summary>
@@ -135,15 +153,43 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             },
             cancellationToken);
 
+    /// <summary>Returns the entries of a folder, or else of the server. It is null without METADATA.</summary>
+    /// <exception cref="FolderFault">The server refuses the command.</exception>
+    public Task<SourceMetadata?> ReadMetadataAsync(string? path, CancellationToken cancellationToken) =>
+        AskAsync<SourceMetadata?>(
+            async client =>
+            {
+                var needed = ImapCapabilities.Metadata | (path is null ? ImapCapabilities.MetadataServer : 0);
+                if ((client.Capabilities & needed) == 0)
+                {
+                    return null;
+                }
+
+                try
+                {
+                    var folder = path is null ? null : await client.GetFolderAsync(path, cancellationToken);
+                    return await _metadata.ReadAsync(client, folder, IsPublic, cancellationToken);
+                }
+                catch (Exception fault) when (IsRefusal(fault)
+                    || (fault is ImapProtocolException && !ImapPacing.IsTemporary(fault)))
+                {
+                    throw new FolderFault($"GETMETADATA failed: {fault.Message}");
+                }
+            },
+            cancellationToken);
+
     /// <summary>The prefix is dropped from the names, unless there are several public namespaces.</summary>
-    private static async Task<List<Listed>> ReadPublicListAsync(ImapClient client, CancellationToken cancellationToken)
+    private async Task<List<Listed>> ReadPublicListAsync(ImapClient client, CancellationToken cancellationToken)
     {
         List<Listed> folders = [];
         FolderNamespace[] all = [.. client.PersonalNamespaces, .. client.OtherNamespaces, .. client.SharedNamespaces];
         foreach (var space in client.SharedNamespaces)
         {
             var root = client.SharedNamespaces.Count == 1 ? space : new(space.DirectorySeparator, "");
-            foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
+            var found = await client.GetFoldersAsync(space, false, cancellationToken);
+            _unread.AddRange(found.Where(static folder => (folder.Attributes & Unreadable) == FolderAttributes.NoSelect)
+                .Select(folder => NameOf(folder, root)));
+            foreach (var folder in found
                 .Where(folder => folder != client.Inbox && (folder.Attributes & Unreadable) == 0
                     && !Array.Exists(all, other => other.Path.Length > space.Path.Length && IsIn(folder, other)))
                 .OrderBy(static folder => folder.FullName, StringComparer.Ordinal))
@@ -212,18 +258,83 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         fault is IOException or SocketException or TimeoutException or ProtocolException or ServiceNotConnectedException
             or ServiceNotAuthenticatedException;
 
+    /// <summary>Dovecot can show the same folders under a second prefix (alias_for).</summary>
+    private static async Task<bool> IsAliasAsync(
+        ILookup<string, IMailFolder> first, ILookup<string, IMailFolder> other, CancellationToken cancellationToken)
+    {
+        const StatusItems Items = StatusItems.Count | StatusItems.UidValidity | StatusItems.UidNext;
+        if (first.Count != other.Count || !first.All(same => other.Contains(same.Key)))
+        {
+            return false;
+        }
+
+        foreach (var (one, two) in first.Select(same => (same.First(), other[same.Key].First())))
+        {
+            await one.StatusAsync(Items, cancellationToken);
+            await two.StatusAsync(Items, cancellationToken);
+            if (one.UidValidity == 0
+                || (one.UidValidity, one.UidNext?.Id, one.Count) != (two.UidValidity, two.UidNext?.Id, two.Count))
+            {
+                return false;
+            }
+        }
+
+        return first.Count > 0;
+    }
+
+    /// <summary>Lists all personal namespaces. Only the first loses its prefix.</summary>
     private async Task<List<Listed>> ReadListAsync(
         ImapClient client, Action<string> leftOut, CancellationToken cancellationToken)
     {
-        var space = client.PersonalNamespaces.FirstOrDefault() ?? new FolderNamespace('/', "");
-        var subscribed = (await client.GetFoldersAsync(space, true, cancellationToken))
-            .Select(static folder => folder.FullName).ToHashSet(StringComparer.Ordinal);
+        var spaces = client.PersonalNamespaces.DefaultIfEmpty(new FolderNamespace('/', "")).ToList();
+        List<(IMailFolder Folder, FolderNamespace Space)> found = [(client.Inbox!, spaces[0])];
+        HashSet<string> subscribed = [];
+        _unread.Clear();
+        _refused.Clear();
+        foreach (var (index, space) in spaces.Index())
+        {
+            var prefix = SourceFolder.NameOf(space.Path.Split(space.DirectorySeparator));
+            try
+            {
+                subscribed.UnionWith(
+                    (await client.GetFoldersAsync(space, true, cancellationToken)).Select(static one => one.FullName));
+                var own = await client.GetFoldersAsync(space, false, cancellationToken);
+                var earlier = ByName(found.Select(static each => each.Folder).Except(own), spaces[0]);
+                if (await IsAliasAsync(earlier, ByName(own, space), cancellationToken))
+                {
+                    leftOut($"{space.Path} (another name for the same folders)");
+                    found.RemoveAll(each => each.Folder != client.Inbox && own.Contains(each.Folder));
+                    continue;
+                }
+
+                found.AddRange(own.Select(folder => (folder, space)));
+                _unread.AddRange(index > 0 && own.Count == 0 ? [prefix] : []);
+            }
+            catch (Exception fault) when (index > 0 && IsRefusal(fault))
+            {
+                _refused.Add(new(
+                    prefix, null, false, new UnreadableFolder($"The namespace cannot be listed: {fault.Message}")));
+            }
+        }
+
+        return await SelectAsync(client, found, subscribed, leftOut, cancellationToken);
+
+        static ILookup<string, IMailFolder> ByName(IEnumerable<IMailFolder> folders, FolderNamespace space) => folders
+            .Where(folder => (folder.Attributes & Unreadable) == 0 && NameOf(folder, space) != FolderName.Inbox)
+            .ToLookup(folder => NameOf(folder, space));
+    }
+
+    private async Task<List<Listed>> SelectAsync(
+        ImapClient client, List<(IMailFolder Folder, FolderNamespace Space)> found, HashSet<string> subscribed,
+        Action<string> leftOut, CancellationToken cancellationToken)
+    {
         List<Listed> folders = [];
-        foreach (var folder in (await client.GetFoldersAsync(space, false, cancellationToken))
-            .Prepend(client.Inbox!).DistinctBy(static folder => folder.FullName)
-            .OrderBy(folder => folder != client.Inbox).ThenBy(static folder => folder.FullName, StringComparer.Ordinal))
+        foreach (var (folder, space) in found.DistinctBy(static each => each.Folder.FullName)
+            .OrderBy(each => each.Folder != client.Inbox)
+            .ThenBy(static each => each.Folder.FullName, StringComparer.Ordinal))
         {
             var isInbox = folder == client.Inbox;
+            var name = isInbox ? FolderName.Inbox : NameOf(folder, found[0].Space);
             if (!isInbox && ForeignNamespaceOf(client, folder, space) is { } foreign)
             {
                 leftOut($"{foreign.Path} (public folders, or those of other users)");
@@ -232,13 +343,21 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
             {
                 leftOut($"{folder.FullName} (a virtual folder)");
             }
-            else if ((folder.Attributes & Unreadable) == 0)
+            else if ((folder.Attributes & Unreadable) == 0 || isInbox)
             {
                 folders.Add(new(
-                    folder.FullName, isInbox ? FolderName.Inbox : NameOf(folder, space),
-                    folder.Attributes | (isInbox ? FolderAttributes.Inbox : 0), subscribed.Contains(folder.FullName),
-                    await CountAsync(folder, cancellationToken)));
+                    folder.FullName, name, folder.Attributes | (isInbox ? FolderAttributes.Inbox : 0),
+                    subscribed.Contains(folder.FullName), await CountAsync(folder, cancellationToken)));
+                continue;
             }
+
+            _unread.AddRange(folder.Attributes.HasFlag(FolderAttributes.NonExistent) ? [] : [name]);
+        }
+
+        // A list with a prefix does not show the namespaces beside it.
+        foreach (var other in found[0].Space.Path.Length > 0 ? client.SharedNamespaces : [])
+        {
+            leftOut($"{other.Path} (public folders, or those of other users)".TrimStart());
         }
 
         return folders;

@@ -52,6 +52,13 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     public Task<List<AclEntry>?> ReadAclAsync(CancellationToken cancellationToken) =>
         account.ReadAclAsync(path, cancellationToken);
 
+    public Task<SourceMetadata?> ReadMetadataAsync(bool isOfServer, CancellationToken cancellationToken) =>
+        account.ReadMetadataAsync(isOfServer ? null : path, cancellationToken);
+
+    public IReadOnlyList<UnreadName> UnreadNames { get; init; } = [];
+
+    public IReadOnlyList<string> Places { get; init; } = [];
+
     public bool HasUidsOrKeywords => true;
 
     public bool IsRemote => true;
@@ -71,11 +78,16 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         UidNext = opened.UidNext is { Id: > 0 and <= ForeignUid.Most } next ? next.Id : 1;
         Gmail?.MarkListed(_messages);
         _isListed = messages.Count(static message => message.UniqueId.Id > 0) >= Math.Min(before, opened.Count);
+
+        // A server may show a folder as empty if it has the index but cannot read the mail.
+        (before, _isListed) = before == 0 && count > 0 && Gmail is null ? (count, false) : (before, _isListed);
         Warnings = [.. SourceFolder.NameWarnings(path.Split(opened.DirectorySeparator)), .. ListingWarnings(before)];
     }
 
     /// <summary>The size and the arrival date, which a move keeps too, are compared before the header.</summary>
-    public string? IdentityOf(SourceMessage message)
+    public string? IdentityOf(SourceMessage message) => HeaderIdentityOf(message);
+
+    public static string? HeaderIdentityOf(SourceMessage message)
     {
         try
         {

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using MailKit.Security;
 
 namespace MailCluster.Import.Imap;
@@ -33,6 +35,24 @@ internal sealed record ImapServer(string Host, int Port, bool IsChecked)
 
         var host = text[..end].Trim('[', ']');
         return Uri.CheckHostName(host) == UriHostNameType.Unknown ? null : new(host, port, isChecked);
+    }
+
+    /// <summary>Names an account, whichever standard port or master user ("user*master") leads to it.</summary>
+    public string PlaceOf(string user) =>
+        $"{user.Split('*')[0]} at {Host.TrimEnd('.')}:{(Port == ImapPort ? ImapsPort : Port)}".ToLowerInvariant();
+
+    /// <summary>Names an account by the host's name and by its addresses, which its other names share.</summary>
+    public async Task<string[]> PlacesOfAsync(string user, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var addresses = await Dns.GetHostAddressesAsync(Host, cancellationToken);
+            return [PlaceOf(user), .. addresses.Select(each => (this with { Host = each.ToString() }).PlaceOf(user))];
+        }
+        catch (Exception fault) when (fault is SocketException or ArgumentException)
+        {
+            return [PlaceOf(user)];
+        }
     }
 
     public override string ToString() => $"{Host}:{Port}";

@@ -23,6 +23,16 @@ internal static partial class AddressPattern
         });
     }
 
+    /// <summary>Matches the path that the pattern gives for any address, and the Maildir++ folders in it.</summary>
+    public static Regex ToRegex(string pattern) => new(
+        "^" + Variable().Replace(Regex.Escape(pattern), static match => match.Value switch
+        {
+            "%u" => "[^/]+@[^/]+",
+            "%n" => "[^/]+",
+            "%d" => @"[^/.]+\.[^/]+",
+            _ => "%",
+        }) + @"(/\.[^/]+)?$");
+
     [GeneratedRegex("%.?")]
     private static partial Regex Variable();
 }

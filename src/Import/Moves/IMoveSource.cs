@@ -10,6 +10,9 @@ internal interface IMoveSource
     /// <exception cref="SourceFault">The address cannot have a mailbox there.</exception>
     string NameOf(string address);
 
+    /// <summary>Says where the mailbox really is. Mailboxes with one place are refused, unless it is null.</summary>
+    string? PlaceOf(string address) => null;
+
     /// <summary>Lists a mailbox for one pass.</summary>
     /// <param name="isInUse">True if the user still works on the old server, so that another pass must follow.</param>
     /// <exception cref="SourceFault">The mailbox cannot be read.</exception>

@@ -1,5 +1,6 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Import.Imap;
+using MailCluster.Import.Passes;
 
 namespace MailCluster.Import.Moves;
 
@@ -18,12 +19,28 @@ internal sealed class ImapMoveSource(
     /// <inheritdoc cref="ImportReport.MailboxesByLogin"/>
     public Dictionary<string, string> MailboxesByLogin { get; init; } = [];
 
+    public bool AllowsSameSource { get; init; }
+
+    public string? PlaceOf(string address)
+    {
+        try
+        {
+            return AllowsSameSource ? null : server.PlaceOf(loginOf(address).User);
+        }
+        catch (SourceFault)
+        {
+            // The pass reports the cause.
+            return null;
+        }
+    }
+
     public string NameOf(string address) => $"{loginOf(address).User} at {server}";
 
     public async Task<SourceMailbox> OpenAsync(ImportReport report, bool isInUse, CancellationToken cancellationToken)
     {
         var (user, password) = loginOf(report.Mailbox);
         report.MailboxesByLogin = MailboxesByLogin;
+        report.Sharing = AllowsSameSource ? SourceSharing.Allowed : SourceSharing.Refused;
         var account = connect(user, password);
         try
         {
@@ -50,8 +67,11 @@ internal sealed class ImapMoveSource(
         {
             var (user, password) = loginOf(report.Mailbox);
             var scripts = await ManageSieveSource.ReadAsync(Sieve, user, password, cancellationToken);
-            report.Scripts.AddRange(
-                await ScriptImport.RunAsync(client, new(report.Mailbox), scripts, isDryRun: false, cancellationToken));
+            await new ScriptPass(client, report, cancellationToken).RunAsync(new(scripts));
+        }
+        else
+        {
+            report.Warn("IMAP does not show filters. If the old server has Sieve scripts, add --sieve-from.");
         }
     }
 }

@@ -69,6 +69,12 @@ internal sealed class FolderDifferences
             return;
         }
 
+        // A keyword that the source cannot name has not been removed there.
+        if (message.HidesKeywords && mark.Unchanged is { } kept)
+        {
+            message = message with { Keywords = [.. message.Keywords.Union(kept.Keywords)] };
+        }
+
         var flags = MessageNote.FlagsOf(message);
         var agrees = mark.Here is not null && MessageNote.FlagsOf(mark.Here) == flags;
         var set = !agrees && mark.Unchanged is { } here ? FlagsFor(here, message) : null;

@@ -9,6 +9,9 @@ namespace MailCluster.Import.Passes;
 internal sealed class FolderPlaces(
     PassClient node, ImportReport report, PassHistory history, IReadOnlyList<ListedFolder> listed)
 {
+    /// <summary>If true, a folder that is here before its first pass gets the source's subscription too.</summary>
+    public bool IsUnused { get; init; }
+
     /// <summary>Sets <see cref="ListedFolder.Target"/> and <see cref="ListedFolder.KeepsUids"/>.</summary>
     /// <param name="all">The source's folders, including those that could not be read.</param>
     public async Task ArrangeAsync(
@@ -84,7 +87,8 @@ internal sealed class FolderPlaces(
         ChangedSubscription[] subscriptions =
         [
             .. from each in links
-            where each.Link?.IsSubscribed == !each.Note.IsSubscribed
+            where (each.Link is not null ? each.Link.IsSubscribed != each.Note.IsSubscribed
+                    : IsUnused && each.Target is { SpecialUse: null, Name: not FolderName.Inbox })
                 && each.Target.IsSubscribed != each.Note.IsSubscribed
             select new ChangedSubscription(each.Target.Name, each.Note.IsSubscribed),
         ];

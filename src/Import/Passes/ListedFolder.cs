@@ -9,7 +9,7 @@ internal sealed class ListedFolder(SourceFolder folder, IReadOnlyList<SourceMess
 
     public IMessageSource Source => folder.Messages;
 
-    public IReadOnlyList<SourceMessage> Messages => messages;
+    public IReadOnlyList<SourceMessage> Messages { get; set; } = messages;
 
     /// <summary>The note of the last pass on this folder, perhaps under another name.</summary>
     public FolderNote? Link { get; set; }

@@ -10,9 +10,13 @@ internal sealed record Mark(string Key, MessageNote? Note, MarkedMessage? Here)
     /// <summary>The message if nobody has changed it here. A pass touches no other.</summary>
     public MarkedMessage? Unchanged => Here is not null && MessageNote.FlagsOf(Here) == Note!.Flags ? Here : null;
 
+    /// <summary>The number of the message, also if it was moved here. It is null if it was deleted here.</summary>
+    public long? Number { get; private init; }
+
     public static Mark Of(MarkView view)
     {
         var note = MessageNote.Parse(view.Note);
-        return new(view.Key, note, view.Messages.FirstOrDefault(message => message.Folder == note?.Folder));
+        var found = view.Messages.MaxBy(message => (message.Number == note?.Number, message.Folder == note?.Folder));
+        return new(view.Key, note, found?.Folder == note?.Folder ? found : null) { Number = found?.Number };
     }
 }

@@ -35,7 +35,7 @@ internal sealed class MirrorDeletions
             .. from link in history.Links
             join row in here on link.Folder equals row.Number
             where link.Source == history.Source && link.HadName(row.Name) && !used.Contains(row.Number)
-                && row.Number != FolderId.Inbox.Value && row.SpecialUse is null
+                && row.Number != FolderId.Inbox.Value && row.SpecialUse is null && !history.Unread.Contains(row.Number)
                 && row.Messages == leaving.GetValueOrDefault(row.Number) + moved.GetValueOrDefault(row.Number)
             orderby row.Name.Length descending
             select (link, row),
@@ -53,6 +53,7 @@ internal sealed class MirrorDeletions
     /// <summary>Deletes them, or only counts them in a dry run.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        _report.IsMirror = true;
         _report.Deleted = _report.DryRun ? Count : await _node.ChangeAsync(
             _messages.Select(static mark => new DeletedMessage(mark.Here!.Number, mark.Here.ModSeq, mark.Key)),
             static part => new(Deletions: part), cancellationToken);

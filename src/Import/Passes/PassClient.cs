@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Passes;
 using MailCluster.Admin.Uploads;
@@ -20,10 +21,12 @@ internal sealed class PassClient(AdminClient client, TimeProvider time, string m
         () => client.GetAsync($"{_path}/pass/folders", PassJson.Default.PassFolders, cancellationToken),
         cancellationToken);
 
-    public async Task<List<MarkView>> ListMarksAsync(CancellationToken cancellationToken)
+    public Task<List<MarkView>> ListMarksAsync(CancellationToken cancellationToken) =>
+        ListMarksAsync(null, cancellationToken);
+
+    public async Task<List<MarkView>> ListMarksAsync(string? after, CancellationToken cancellationToken)
     {
         List<MarkView> marks = [];
-        string? after = null;
         do
         {
             var query = new UrlQuery($"{_path}/pass/marks").Add("after", after);
@@ -35,6 +38,53 @@ internal sealed class PassClient(AdminClient client, TimeProvider time, string m
         while (after is not null);
         return marks;
     }
+
+    public async Task<List<PresentMessage>> ListMessagesAsync(CancellationToken cancellationToken)
+    {
+        List<PresentMessage> messages = [];
+        for (long? after = 0; after is not null;)
+        {
+            var page = await GetAsync(
+                FormattableString.Invariant($"messages?after={after}"), PassJson.Default.PresentPage,
+                cancellationToken);
+            messages.AddRange(page.Items);
+            after = page.Next;
+        }
+
+        return messages;
+    }
+
+    /// <summary>Returns the <see cref="ContentDigest"/> of each message, in order.</summary>
+    public async Task<List<string>> DigestAsync(List<long> numbers, CancellationToken cancellationToken)
+    {
+        List<string> digests = [];
+        while (digests.Count < numbers.Count)
+        {
+            var part = string.Join(',', numbers.Skip(digests.Count).Take(PassLookups.ItemsMax));
+            digests.AddRange(
+                (await GetAsync($"digests?numbers={part}", PassJson.Default.ContentDigests, cancellationToken)).Items);
+        }
+
+        return digests;
+    }
+
+    public async Task<List<MarkOwner>> FindOwnersAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
+    {
+        List<MarkOwner> owners = [];
+        foreach (var part in keys.Chunk(PassLookups.ItemsMax))
+        {
+            owners.AddRange((await GetAsync(
+                $"owners?keys={string.Join(',', part)}", PassJson.Default.MarkOwners, cancellationToken)).Items);
+        }
+
+        return owners;
+    }
+
+    public Task<MetadataEntries> ListMetadataAsync(CancellationToken cancellationToken) =>
+        GetAsync("metadata", PassJson.Default.MetadataEntries, cancellationToken);
+
+    public Task WriteAsync(IEnumerable<ChangedMark> marks, CancellationToken cancellationToken) =>
+        ChangeAsync(marks, static part => new(Marks: part), cancellationToken);
 
     public Task PrepareAsync(IEnumerable<WantedFolder> folders, CancellationToken cancellationToken) => AskAsync(
         () => client.PostAsync(
@@ -64,6 +114,9 @@ internal sealed class PassClient(AdminClient client, TimeProvider time, string m
         () => client.PostAsync(
             $"{_path}/pass/uids", uids, PassJson.Default.SourceUids, PassJson.Default.UidResult, cancellationToken),
         cancellationToken)).IsKept;
+
+    private Task<T> GetAsync<T>(string what, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        AskAsync(() => client.GetAsync($"{_path}/pass/{what}", type, cancellationToken), cancellationToken);
 
     private async Task<T> AskAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken)
     {

@@ -24,18 +24,32 @@ internal sealed class PassHistory
         _listed = [.. folders.SelectMany(static folder => folder.Messages).Select(static message => message.Key)];
         _sources =
             [source, .. _listed.Select(key => _marks.GetValueOrDefault(key)?.Note?.Source).OfType<string>()];
-        var links = marks.Select(static mark => FolderNote.Parse(mark.Key, mark.Note)).OfType<FolderNote>()
-            .OrderBy(link => link.Source != source).ToLookup(link => _sources.Contains(link.Source));
-        (Links, OtherLinks) = ([.. links[true]], [.. links[false]]);
+        ReadLinks(marks);
     }
 
     public string Source { get; }
 
+    /// <inheritdoc cref="_sources"/>
+    public IReadOnlySet<string> Sources => _sources;
+
     /// <summary>The folders of this source in earlier passes.</summary>
-    public IReadOnlyList<FolderNote> Links { get; }
+    public IReadOnlyList<FolderNote> Links { get; private set; } = [];
 
     /// <summary>The folders of other sources that were imported into the same mailbox.</summary>
-    public IReadOnlyList<FolderNote> OtherLinks { get; }
+    public IReadOnlyList<FolderNote> OtherLinks { get; private set; } = [];
+
+    /// <summary>The folders here whose source folders exist but were not read. Their mail has not vanished.</summary>
+    public HashSet<int> Unread { get; } = [];
+
+    public IEnumerable<Mark> Marks => _marks.Values;
+
+    public void ReadLinks(List<MarkView> marks)
+    {
+        var links = marks.Where(static mark => mark.Messages.Count == 0)
+            .Select(static mark => FolderNote.Parse(mark.Key, mark.Note)).OfType<FolderNote>()
+            .OrderBy(link => link.Source != Source).ToLookup(link => _sources.Contains(link.Source));
+        (Links, OtherLinks) = ([.. links[true]], [.. links[false]]);
+    }
 
     public void Refresh(List<MarkView> marks) => _marks = marks.ToDictionary(static mark => mark.Key, Mark.Of);
 
@@ -56,11 +70,13 @@ internal sealed class PassHistory
     public List<Mark> Deleted()
     {
         var moved = _moved.Values.Select(static mark => mark.Key).ToHashSet();
-        return
-        [
-            .. Vanished().Where(mark => mark.Note!.Source == Source && mark.Unchanged is not null
-                && !moved.Contains(mark.Key) && !_doubtful.Contains(mark.Key)),
-        ];
+        var gone = Vanished().Where(mark => mark.Note!.Source == Source && mark.Unchanged is not null
+            && !mark.Note.IsBorrowed && !moved.Contains(mark.Key) && !_doubtful.Contains(mark.Key)).ToList();
+
+        // Another source may have the same message.
+        var keys = gone.Select(static mark => mark.Key).ToHashSet();
+        var needed = Marks.Where(mark => !keys.Contains(mark.Key)).Select(static mark => mark.Number).ToHashSet();
+        return gone.FindAll(mark => !needed.Contains(mark.Number));
     }
 
     /// <summary>
@@ -71,8 +87,8 @@ internal sealed class PassHistory
     /// <exception cref="SourceFault">The source no longer answers.</exception>
     public async Task FindMovesAsync(Func<FolderNote, bool> isUnread, CancellationToken cancellationToken)
     {
-        var unread = Links.Where(isUnread).Select(static link => link.Folder).ToHashSet();
-        var vanished = Vanished().Where(mark => mark.Note!.Identity is not null && !unread.Contains(mark.Note.Folder))
+        Unread.UnionWith(Links.Concat(OtherLinks).Where(isUnread).Select(static link => link.Folder));
+        var vanished = Vanished().Where(static mark => mark.Note!.Identity is not null)
             .OrderBy(static mark => mark.Here?.Uid ?? uint.MaxValue).GroupBy(static mark => mark.Note!.Hint)
             .ToDictionary(static same => same.Key, static same => same.ToList());
         List<(SourceMessage Message, uint UidValidity, string Identity, List<Mark> Candidates)> found = [];
@@ -129,5 +145,6 @@ internal sealed class PassHistory
     }
 
     private IEnumerable<Mark> Vanished() => _marks.Values.Where(
-        mark => mark.Note is { } note && _sources.Contains(note.Source) && !_listed.Contains(mark.Key));
+        mark => mark.Note is { } note && _sources.Contains(note.Source) && !_listed.Contains(mark.Key)
+            && !Unread.Contains(note.Folder));
 }

@@ -10,6 +10,11 @@ internal sealed record PlacedMessage(FolderId Folder, FolderMessage Message, Imm
 /// <param name="Message">A message that has the mark's body, or null if there is none.</param>
 internal sealed record MarkRow(string Key, string? Note, PlacedMessage? Message);
 
+/// <param name="Note">Null deletes the mark.</param>
+/// <param name="FormerKey">Names the mark that gets the new key.</param>
+/// <param name="Number">Names a stored message that gets a new mark.</param>
+internal sealed record MarkWrite(string Key, string? Note = null, string? FormerKey = null, long? Number = null);
+
 /// <summary>Reads and rewrites the marks by which an import follows its messages from one pass to the next.</summary>
 internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
 {
@@ -30,6 +35,15 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
     private const string Rename =
         "UPDATE import_mark SET source = $2, note = $3, since = $4 WHERE mailbox = $1 AND source = $5 "
         + "AND NOT EXISTS (SELECT 1 FROM import_mark WHERE mailbox = $1 AND source = $2)";
+
+    private const string Bind =
+        "INSERT INTO import_mark (mailbox, source, note, since, body) SELECT mailbox, $2, $3, $4, body FROM message "
+        + "WHERE mailbox = $1 AND number = $5 ON CONFLICT (mailbox, source) DO NOTHING";
+
+    private const string Owners =
+        "SELECT i.source, i.note, a.local_part || '@' || d.name FROM import_mark i JOIN account a ON a.id = i.mailbox "
+        + "JOIN domain d ON d.id = a.domain WHERE i.source = ANY ($2) AND i.body IS NULL AND i.note IS NOT NULL "
+        + "AND i.mailbox <> $1 AND a.removed IS NULL LIMIT 1000";
 
     /// <summary>Lists marks in the order of their keys. A mark has one row for each copy of its message.</summary>
     public ValueTask<ImmutableArray<MarkRow>> ListAsync(
@@ -55,27 +69,63 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
                 static row => Read(row, []), mailbox.Value, numbers),
             cancellationToken);
 
-    /// <param name="marks">A null note deletes the mark. A former key names the mark that gets the new key.</param>
-    public Task WriteAsync(
-        MailboxId mailbox, IReadOnlyList<(string Key, string? Note, string? FormerKey)> marks,
-        CancellationToken cancellationToken) =>
+    /// <summary>Lists all messages, with or without a mark, in the order of their numbers.</summary>
+    public ValueTask<ImmutableArray<PlacedMessage>> ListMessagesAsync(
+        MailboxId mailbox, long after, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                var names = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
+                return await session.ListAsync(
+                    $"SELECT {Columns} FROM message m WHERE m.mailbox = $1 AND m.number > $2 "
+                    + "ORDER BY m.number LIMIT $3",
+                    row => Read(row, names), mailbox.Value, after, limit).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <summary>Finds the other mailboxes that have one of these marks. Marks of messages are not found.</summary>
+    public ValueTask<ImmutableArray<(string Key, string Note, string Address)>> FindOwnersAsync(
+        MailboxId mailbox, string[] keys, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                Owners, static row => (row.Text(0), row.Text(1), row.Text(2)), mailbox.Value, keys),
+            cancellationToken);
+
+    /// <summary>Lists the entries of IMAP METADATA. Those of the server have the folder 0.</summary>
+    public ValueTask<ImmutableArray<(int Folder, string Name, byte[] Value)>> ListMetadataAsync(
+        MailboxId mailbox, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                "SELECT coalesce(f.id, 0), a.name, a.value FROM annotation a LEFT JOIN folder f "
+                + "ON f.mailbox = $1 AND f.name = a.folder WHERE a.mailbox = $1 AND (f.id > 0 OR a.folder = '')",
+                static row => ((int)row.Number(0), row.Text(1), row.Octets(2)), mailbox.Value),
+            cancellationToken);
+
+    /// <summary>Writes the marks in order. Consecutive changes of one kind share a round trip.</summary>
+    public Task WriteAsync(MailboxId mailbox, IReadOnlyList<MarkWrite> marks, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>
             {
                 var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-                foreach (var (key, note, former) in marks)
+                var writes = marks.Select(mark => StatementOf(mark, mailbox.Value, now)).ToList();
+                for (var at = 0; at < writes.Count;)
                 {
-                    _ = note is null
-                        ? await session.RunAsync(MailboxSql.ForgetImport, mailbox.Value, key).ConfigureAwait(false)
-                        : former is null
-                            ? await session.RunAsync(Put, mailbox.Value, key, note, now).ConfigureAwait(false)
-                            : await session.RunAsync(Rename, mailbox.Value, key, note, now, former)
-                                .ConfigureAwait(false);
+                    var sql = writes[at].Sql;
+                    var rows = writes.Skip(at).TakeWhile(each => each.Sql == sql).Select(static each => each.Values);
+                    at += (await session.RunEachAsync(sql, rows).ConfigureAwait(false)).Count;
                 }
 
                 return true;
             },
             cancellationToken);
+
+    private static (string Sql, object?[] Values) StatementOf(MarkWrite mark, long mailbox, long now) => mark switch
+    {
+        { Note: null } => (MailboxSql.ForgetImport, [mailbox, mark.Key]),
+        { FormerKey: { } former } => (Rename, [mailbox, mark.Key, mark.Note, now, former]),
+        { Number: { } number } => (Bind, [mailbox, mark.Key, mark.Note, now, number]),
+        _ => (Put, [mailbox, mark.Key, mark.Note, now]),
+    };
 
     private static ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
         session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value);

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoImportOwners +
         UndoPersons +
         UndoDigestIndex +
         UndoSingleSignOn +
@@ -79,6 +80,8 @@ internal static class LaterMigrations
 
     /// <summary>The other tables with this column are dropped.</summary>
     private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; DROP TABLE import_ledger; ";
+
+    private const string UndoImportOwners = "DROP INDEX import_mark_owner; ";
 
     private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
 

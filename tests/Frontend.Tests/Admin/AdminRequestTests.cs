@@ -57,7 +57,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
             {"renames":[{"folder":99,"name":"B"}],"subscriptions":[{"name":"B","isSubscribed":false}],
              "flags":[{"number":1,"modSeq":1,"flags":"seen","keywords":["a"]}],"marks":[{"key":"k","note":"n"}],
              "moves":[{"message":{"number":1,"modSeq":1,"flags":"","keywords":["a"]},"folder":1,"uidValidity":0,"uid":0,
-               "mark":{"key":"a","formerKey":"b"}}],"deletions":[{"number":1,"modSeq":1,"key":"k"}]}
+               "mark":{"key":"a","formerKey":"b"}}],"deletions":[{"number":1,"modSeq":1,"key":"k"}],
+             "metadata":[{"folder":1,"name":"/private/comment","value":"YQ=="}]}
             """),
         ("POST", $"mailboxes/{Ann}/pass/uids", """{"folder":1,"uidValidity":7,"numbers":[1],"uids":[1]}"""),
         ("POST", $"mailboxes/{Ann}/removed/restore", """{"since":"2026-01-01T00:00:00Z","messages":["A"]}"""),

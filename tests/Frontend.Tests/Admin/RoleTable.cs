@@ -134,6 +134,10 @@ internal static class RoleTable
         new("POST mailboxes/{address}/folders/ended", Who.Host, "mailbox.upload-end", """{"folders":[]}"""),
         new("GET mailboxes/{address}/pass/folders", Who.Host),
         new("GET mailboxes/{address}/pass/marks", Who.Host),
+        new("GET mailboxes/{address}/pass/messages", Who.Host),
+        new("GET mailboxes/{address}/pass/digests", Who.Host),
+        new("GET mailboxes/{address}/pass/owners", Who.Host),
+        new("GET mailboxes/{address}/pass/metadata", Who.Host),
         new("POST mailboxes/{address}/pass/changes", Who.Host, "mailbox.pass", "{}"),
         new("POST mailboxes/{address}/pass/uids", Who.Host, "mailbox.pass", """{"folder":1,"uidValidity":7}"""),
     ];

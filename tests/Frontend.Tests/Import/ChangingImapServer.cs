@@ -26,6 +26,9 @@ internal sealed class ChangingImapServer(Func<string, string, string?> instead) 
     /// <summary>Whether fetching the large message returns no data after its first chunk.</summary>
     public bool LosesOctets { get; init; }
 
+    /// <summary>Rewrites the untagged responses to a command, given the selected folder and the command.</summary>
+    public Func<string, string, string, string> Rewrite { get; set; } = static (_, _, text) => text;
+
     private bool HasSentPiece { get; set; }
 
     public void Dispose() => _listener.Dispose();
@@ -42,8 +45,8 @@ internal sealed class ChangingImapServer(Func<string, string, string?> instead) 
         while (await reader.ReadLineAsync(cancellationToken) is { } line
             && line.Split(' ', 2) is [var tag, var command])
         {
-            var response = instead(_folder, command) is { } failure
-                ? $"{tag} {failure}\r\n" : $"{Answer(command.Split(' '))}{tag} OK [READ-ONLY] Done\r\n";
+            var response = instead(_folder, command) is { } failure ? $"{tag} {failure}\r\n"
+                : $"{Rewrite(_folder, command, Answer(command.Split(' ')))}{tag} OK [READ-ONLY] Done\r\n";
             await tls.WriteAsync(Encoding.ASCII.GetBytes(response), cancellationToken);
         }
     }
