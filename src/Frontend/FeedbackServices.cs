@@ -12,7 +12,7 @@ internal static class FeedbackServices
     {
         services.AddSingleton(options).AddSingleton<ReportMetrics>().AddSingleton<FeedbackEdge>();
         services.AddSingleton<ReportStore>().AddSingleton<ComplaintStore>().AddSingleton<ReportCountStore>();
-        services.AddSingleton<ReportIntake>().AddSingleton<ReportInspector>();
+        services.AddSingleton<ReportIntake>().AddSingleton<ComplaintIntake>().AddSingleton<ReportInspector>();
         services.AddSingleton<ReportCounts>().AddSingleton<ReportAddresses>().AddSingleton<OutgoingReports>();
         if (options.Reads)
         {

@@ -33,6 +33,13 @@ internal sealed class RecipientResolver(
             }
 
             var verdict = await RouteAsync(client.PartyOf(user), from, to, octets);
+            if (verdict is RecipientVerdict.Unknown && feedback.Reader is { } reports
+                && await reports.ResolveAsync(to) is not null)
+            {
+                // The mail of a user is never read as a report.
+                verdict = await RouteAsync(client.PartyOf(user), from, ReportInspector.PostmasterOf(to), octets);
+            }
+
             if (verdict is not RecipientVerdict.Local local)
             {
                 return verdict;

@@ -12,6 +12,8 @@ internal readonly record struct AddressName(string LocalPart, string Domain)
 {
     public const string Postmaster = "postmaster";
 
+    public const string Abuse = "abuse";
+
     /// <summary>
     /// The maximum length of a user or alias name (RFC 5321 §4.5.3.1.1). It counts characters, so it is never stricter
     /// than the RFC.

@@ -111,6 +111,10 @@ public sealed class ElsewhereRows(
         {
             SendingLog.TenantHeld(_log, user, first.Body.Value, count);
         }
+        else if (reason == HeldForComplaints)
+        {
+            OutboundLog.HeldForComplaints(_log, user, first.Body.Value, count);
+        }
         else
         {
             OutboundLog.Held(_log, user, first.Body.Value, count);

@@ -131,7 +131,7 @@ public sealed partial class MessageAcceptor
         if (_trace is { IsOn: true } && !plan.Message.IsCalendarOnly
             && MessageIdText.FromMessage(plan.Message.Head.Span) is { Length: > 0 } id)
         {
-            _trace.Add(new TraceEvent(default, TraceKind.MessageId, plan.Message.Body, Reason: id));
+            _trace.Add(MessageIdEntry.Of(plan.Message.Body, id, plan.Message.Origin));
         }
     }
 

@@ -181,9 +181,10 @@ public sealed partial class Spool
     private void NotifyOfHeld(ImmutableArray<SpoolRow> rows)
     {
         if (rows.FirstOrDefault(static row => (row.Remote?.Marks & SpoolMarks.HeldByLimit) > 0) is
-            { Remote.Clearance: { } held })
+            { Remote.Clearance: { } held, LastError: var why })
         {
-            Notify(LimitNotice.Held, held.Charge.User);
+            Notify(
+                why == ElsewhereRows.HeldForComplaints ? LimitNotice.Complaints : LimitNotice.Held, held.Charge.User);
         }
     }
 

@@ -38,6 +38,9 @@ internal sealed record ReceivedReport(
     /// <summary>Further rows of a file are not read.</summary>
     public const int RowsMax = 50_000;
 
+    /// <summary>This is the note of a DMARC report that was dropped.</summary>
+    public bool IsLost { get; init; }
+
     /// <summary>Makes a text from a report safe to store and to show on one line.</summary>
     public static string Clean(string? text) => UntrustedText.OneLine(text?.Trim() ?? "", octetsMax: 255).Trim();
 

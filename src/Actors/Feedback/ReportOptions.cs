@@ -13,7 +13,7 @@ internal sealed record ReportOptions
 
     public bool Reads { get; init; }
 
-    /// <summary>Complaints about this many messages in 24 hours hold a user's mail. Null means never.</summary>
+    /// <summary>This many complaints in 24 hours hold a user's mail. Null means never.</summary>
     public int? HoldAfter { get; init; }
 
     /// <summary>The domains whose complaints count. If it is empty, those of any domain do.</summary>

@@ -474,7 +474,6 @@ internal sealed class OutboundDispatcher(
             .. deferred.Select(copy => new StoreOperation.DeferSpooled(
                 copy.Row.Id, copy.Row.Attempts + 1, now + options.BackoffAfter(copy.Row.Attempts + 1),
                 ReasonOf(copy))),
-            .. MarkLate(late),
         ]);
         if (outcome != CommitOutcome.Committed)
         {
@@ -491,7 +490,8 @@ internal sealed class OutboundDispatcher(
     {
         try
         {
-            return await reports.WriteAsync(action, copies);
+            return await (action == ReportedAction.Delayed ? PlanLateAsync(copies)
+                : reports.WriteAsync(action, copies));
         }
         catch (Exception failure)
         {
@@ -514,9 +514,13 @@ internal sealed class OutboundDispatcher(
         }
     }
 
-    private IEnumerable<StoreOperation> MarkLate(List<ReportedCopy> copies) => copies
-        .Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold))
-        .Concat(WebhookEvent.Of(EventKinds.MailDeferred, copies, time.GetUtcNow()));
+    private async ValueTask<SpoolPlan> PlanLateAsync(List<ReportedCopy> copies)
+    {
+        var events = await reports.EventsAsync(EventKinds.MailDeferred, copies);
+        var report = await reports.WriteAsync(ReportedAction.Delayed, copies);
+        var marks = copies.Select(static copy => new StoreOperation.MarkSpooled(copy.Row.Id, SpoolMarks.DelayTold));
+        return report with { Extra = [.. report.Extra, .. marks, .. events] };
+    }
 
     private bool IsLate(SpoolRow row, DateTimeOffset now) =>
         options.DelayNotice > TimeSpan.Zero && now - row.Queued >= options.DelayNotice
@@ -565,8 +569,8 @@ internal sealed class OutboundDispatcher(
 
     private async Task<bool> ReportDelayAsync(ShardEpoch guard, List<ReportedCopy> copies)
     {
-        var report = await reports.WriteAsync(ReportedAction.Delayed, copies);
-        if (await CommitAsync(guard, [.. report.Operations, .. MarkLate(copies)]) != CommitOutcome.Committed)
+        var report = await PlanLateAsync(copies);
+        if (await CommitAsync(guard, [.. report.Operations]) != CommitOutcome.Committed)
         {
             return false;
         }

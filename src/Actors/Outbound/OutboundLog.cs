@@ -26,6 +26,12 @@ internal static partial class OutboundLog
             + "'mailcluster queue list --held'.")]
     public static partial void Held(ILogger log, string user, long body, int recipients);
 
+    [LoggerMessage(
+        2097, LogLevel.Warning,
+        "{User} has drawn too many complaints, so message {Body} is held for {Recipients} recipients. See "
+            + "'mailcluster complaint list'.")]
+    public static partial void HeldForComplaints(ILogger log, string user, long body, int recipients);
+
     [LoggerMessage(2084, LogLevel.Debug, "A bounce or other DSN for {Sender} was not sent: {Why}.")]
     public static partial void NoReport(ILogger log, string sender, string why);
 

@@ -231,6 +231,10 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
                 ToRemote(path, tenant, isForRelayDomain: false, isRelayed: false),
             RecipientVerdict.Unknown when await FindRelayDomainAsync(path, cancellationToken) is { } relay =>
                 ToRemote(path, relaysFor ?? relay.Tenant, isForRelayDomain: true, isRelayed: relaysFor is null),
+
+            // Every domain must take reports of abuse (RFC 2142 §2 and §4).
+            RecipientVerdict.Unknown when path.LocalPart.Equals(AddressName.Abuse, StringComparison.OrdinalIgnoreCase)
+                => await directory.ResolveAsync(AddressName.Postmaster, path.Domain, sender, cancellationToken),
             var verdict => verdict,
         };
     }

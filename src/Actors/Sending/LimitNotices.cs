@@ -17,6 +17,9 @@ internal enum LimitNotice
 
     /// <summary>The user's forwarded mail is sent later. The user is told at most once in 24 hours.</summary>
     Delayed,
+
+    /// <summary>Like <see cref="Held"/>, because of complaints.</summary>
+    Complaints,
 }
 
 /// <summary>Writes the notices that tell a user about a sending limit (invariant I13).</summary>
@@ -34,6 +37,19 @@ internal sealed class LimitNotices(
 
         If you have not sent much mail, change your password and tell your
         administrator.
+
+        """;
+
+    private const string ComplaintsText =
+        """
+        A message of yours has not been sent to its recipients at other servers,
+        because of complaints: recipients have reported your earlier mail as junk.
+
+        All your mail to other servers is held until the operator of this server
+        releases it. Please ask your administrator, and do not send it again.
+
+        If you have sent no such mail, somebody else may be using your account.
+        Change your password.
 
         """;
 
@@ -57,8 +73,13 @@ internal sealed class LimitNotices(
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<SpoolPlan> DraftAsync(LimitNotice notice, AccountId id)
     {
-        var (now, isHeld) = (time.GetUtcNow(), notice == LimitNotice.Held);
-        var counter = isHeld ? SentCounters.HeldNoticesOf(id) : SentCounters.DelayNoticesOf(id);
+        var (now, isHeld) = (time.GetUtcNow(), notice != LimitNotice.Delayed);
+        var (counter, text) = notice switch
+        {
+            LimitNotice.Held => (SentCounters.HeldNoticesOf(id), HeldText),
+            LimitNotice.Complaints => (SentCounters.ComplaintNoticesOf(id), ComplaintsText),
+            _ => (SentCounters.DelayNoticesOf(id), DelayedText),
+        };
         var (hour, day) = await store.CountSentAsync(counter, now, CancellationToken.None);
         if ((isHeld ? hour : day) > 0 || await owners.FindAsync(id.Mailbox) is not { } user)
         {
@@ -69,8 +90,7 @@ internal sealed class LimitNotices(
         var message = WrittenMessage.Write(
             new MailboxAddress(null, $"{AddressName.Postmaster}@{user.DomainName}"), user.Address,
             isHeld ? "Your mail is being held" : "Your forwarded mail is delayed",
-            WrittenMessage.Part(
-                "text", "plain", Encoding.ASCII.GetBytes(isHeld ? HeldText : DelayedText), isClean: false),
+            WrittenMessage.Part("text", "plain", Encoding.ASCII.GetBytes(text), isClean: false),
             [], body, now, static written => written.Headers[HeaderId.AutoSubmitted] = "auto-generated");
         var mail = reports.MailOf(
             message, body, new RecipientVerdict.Local([id.Mailbox]), now,

@@ -24,5 +24,7 @@ internal static class SentCounters
 
     public static AccountId DelayNoticesOf(AccountId user) => Id(21, user.Value);
 
+    public static AccountId ComplaintNoticesOf(AccountId user) => Id(22, user.Value);
+
     private static AccountId Id(long kind, long owner) => new(-(kind << 58) - owner);
 }

@@ -40,6 +40,9 @@ internal class AuditEntry(AuditActor actor, string action, TenantId? tenant, str
 
     public IReadOnlyList<AuditChange> Changes => _changes;
 
+    /// <summary>If set, webhooks get these instead of <see cref="Changes"/>, whose lists are cut off.</summary>
+    public IReadOnlyCollection<AuditChange>? Itemized { get; set; }
+
     /// <summary>Records a value, unless it is unchanged. Never pass a password, key, token or hash.</summary>
     public virtual AuditEntry Set(string field, object? old, object? now)
     {

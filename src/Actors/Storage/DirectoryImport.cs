@@ -25,6 +25,9 @@ public sealed record DirectoryImport(
 
     /// <summary>Set if the rows come from an export. One tenant then owns all domains.</summary>
     internal ImportedExport? Export { get; init; }
+
+    /// <summary>Is called inside the transaction with each domain's name and with what is added to it.</summary>
+    internal Action<string, IEnumerable<AuditChange>> OnAdded { get; init; } = static (_, _) => { };
 }
 
 /// <summary>The export that a request imports a part of.</summary>

@@ -33,7 +33,7 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
     /// <summary>
     /// The maximum number of messages searched per Message-ID, newest first. A sender can reuse an id without limit.
     /// </summary>
-    private const int MessagesPerIdMax = 200;
+    internal const int MessagesPerIdMax = 200;
 
     private const int TenantsPerMessageMax = 1000;
     private const int KeysPerRead = 512;
@@ -82,6 +82,13 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         return [.. page.Events.Select(SubjectEntry.Read)];
     }
 
+    /// <summary>Returns the newest matching events or index entries of the whole trace, as they are stored.</summary>
+    internal async Task<List<TraceEvent>> ListAsync(TraceFilter filter, int limit, CancellationToken cancellationToken)
+    {
+        await trace.FlushAsync(cancellationToken);
+        return await CollectAsync(filter, limit, cancellationToken);
+    }
+
     private static TraceEvent WithQueueId(TraceEvent what, Dictionary<BodyId, BodyId> sources) =>
         sources.TryGetValue(what.Message, out var source) ? what with { Message = source } : what;
 
@@ -98,16 +105,21 @@ public sealed class TraceSearch(MailTrace trace, ITraceStore store, ILoggerFacto
         {
             Kind = TraceKind.MessageId, MessageId = filter.MessageId, Message = filter.Message,
         };
-        var messages = ImmutableArray.CreateBuilder<BodyId>();
+        return [.. from entry in await CollectAsync(entries, MessagesPerIdMax, cancellationToken) select entry.Message];
+    }
+
+    private async Task<List<TraceEvent>> CollectAsync(TraceFilter filter, int limit, CancellationToken stop)
+    {
+        List<TraceEvent> events = [];
         TracePlace? before = null;
         do
         {
-            var page = await SearchAsync(entries, [], [], before, MessagesPerIdMax - messages.Count, cancellationToken);
-            messages.AddRange(page.Events.Select(static entry => entry.Message));
+            var page = await SearchAsync(filter, [], [], before, limit - events.Count, stop);
+            events.AddRange(page.Events);
             before = page.Next;
         }
-        while (before is not null && messages.Count < MessagesPerIdMax);
-        return messages.ToImmutable();
+        while (before is not null && events.Count < limit);
+        return events;
     }
 
     /// <param name="messages">The messages whose stored state supplements the trace.</param>

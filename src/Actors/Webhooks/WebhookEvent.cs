@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -24,10 +25,13 @@ internal enum EventKinds
 /// Something that the webhooks of the host and of one tenant are told. It holds ids and addresses, never content.
 /// </summary>
 /// <param name="Tenant">0 if the event is for the host only, or if another property leads to the tenant.</param>
-/// <param name="Data">The members of "data" in the payload. A value is a string, a long or null.</param>
+/// <param name="Data">The members of "data" in the payload. A value is a string, a long, changes or null.</param>
 internal sealed record WebhookEvent(
     EventKinds Kind, TenantId Tenant, DateTimeOffset Time, params (string Name, object? Value)[] Data)
 {
+    /// <summary>More changes make further events. Web frameworks often refuse a body above 100 kB.</summary>
+    private const int ChangesMax = 500;
+
     /// <summary>The name of each kind in payloads and in the API.</summary>
     public static readonly ImmutableArray<(EventKinds Kind, string Name)> Names =
     [
@@ -38,7 +42,7 @@ internal sealed record WebhookEvent(
     ];
 
     private static readonly string[] s_accountObjects =
-        ["user", "domain", "tenant", "shared-mailbox", "quota", "directory"];
+        ["user", "domain", "tenant", "shared-mailbox", "quota", "directory", "settings"];
 
     public string Type => Names.First(each => each.Kind == Kind).Name;
 
@@ -49,25 +53,30 @@ internal sealed record WebhookEvent(
     /// <summary>The name of a tenant that the same commit creates.</summary>
     public string? NewTenant { get; init; }
 
-    /// <summary>Returns null unless the entry records a change of a tenant, a domain or a user.</summary>
-    public static WebhookEvent? Of(AuditEntry entry, DateTimeOffset now) =>
+    /// <summary>Returns none unless the entry records a change of a tenant, a domain or a user.</summary>
+    public static IEnumerable<WebhookEvent> Of(AuditEntry entry, DateTimeOffset now) =>
         entry.Action.Split('.') is [var kind, not ("export" or "sync")] && s_accountObjects.Contains(kind)
-            ? new(EventKinds.AccountChanged, entry.Tenant ?? default, now, ("action", entry.Action),
-                ("target", entry.Target)) { NewTenant = entry.NewTenant }
-            : null;
+            ? (entry.Itemized ?? entry.Changes).Chunk(ChangesMax).DefaultIfEmpty([]).Select(changes => new WebhookEvent(
+                EventKinds.AccountChanged, entry.Tenant ?? default, now, ("action", entry.Action),
+                ("target", entry.Target), ("changes", changes)) { NewTenant = entry.NewTenant })
+            : [];
+
+    /// <param name="id">The id without its brackets, or empty.</param>
+    public static (string Name, object? Value) MessageIdOf(string id) => ("messageId", id is "" ? null : $"<{id}>");
 
     /// <summary>Returns one event for each copy that has bounced or is late, for the tenant that sends it.</summary>
     public static IEnumerable<StoreOperation> Of(
-        EventKinds kind, IEnumerable<ReportedCopy> copies, DateTimeOffset now) =>
+        EventKinds kind, IEnumerable<ReportedCopy> copies, string messageId, DateTimeOffset now) =>
         copies.Where(static copy => !copy.Row.IsArchiveCopy && !copy.Row.Remote!.IsFeedback).Select(copy => OfRow(
             kind, copy.Row, now, ("recipient", copy.Row.Envelope.Recipient), ("status", copy.Reply.Status),
-            ("reply", UntrustedText.OneLine(copy.Reply.ToString()))));
+            ("reply", UntrustedText.OneLine(copy.Reply.ToString())), MessageIdOf(messageId)));
 
     /// <summary>Returns one event for each message of which a sending limit holds copies.</summary>
     public static IEnumerable<StoreOperation> OfHeld(IEnumerable<SpoolRow> rows) =>
         rows.Where(static row => (row.Remote?.Marks & SpoolMarks.HeldByLimit) > 0).GroupBy(static row => row.Body)
-            .Select(static held =>
-                OfRow(EventKinds.MailHeld, held.First(), held.First().Queued, ("recipients", (long)held.Count())));
+            .Select(static held => OfRow(
+                EventKinds.MailHeld, held.First(), held.First().Queued, ("recipients", (long)held.Count()),
+                ("reason", held.First().LastError == ElsewhereRows.HeldForComplaints ? "complaints" : "limit")));
 
     private static StoreOperation.RecordEvent OfRow(
         EventKinds kind, SpoolRow row, DateTimeOffset now, params (string, object?)[] more) => new(new(

@@ -83,10 +83,11 @@ internal sealed class DirectorySync(
         foreach (var step in steps)
         {
             var change = SyncReports.Describe(step);
-            _ = audit.Add(
+            var entry = audit.Add(
                 $"directory.{change.Action}", step.Address.Domain.Tenant, change.Address,
                 step.User is { } user ? new AccountId(user.Id) : null)
                 .Set("detail", null, change.Detail.Length > 0 ? change.Detail : null);
+            SyncReports.Record(entry, step);
         }
     }
 

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Directories;
@@ -34,6 +35,21 @@ internal static class SyncReports
             .. report.Changes.GroupBy(static change => change.Action)
                 .SelectMany(static kind => kind.Take(StoredChangesPerKind)),
         ],
+    };
+
+    /// <summary>Records the values under the names that they have when an administrator changes them.</summary>
+    public static void Record(AuditEntry entry, SyncStep step) => _ = step.Action switch
+    {
+        SyncAction.Add => entry.Set("address", null, step.Address.ToString()).Set("name", null, step.DisplayName)
+            .Set("suspended", false, step.IsDisabled),
+        SyncAction.Rename => entry.Set("address", step.User!.Address.ToString(), step.Address.ToString()),
+        SyncAction.Suspend or SyncAction.Resume =>
+            entry.Set("suspended", step.User?.IsSuspended, step.Action == SyncAction.Suspend),
+        SyncAction.SetName or SyncAction.Link =>
+            entry.Set("name", step.User?.DisplayName, step.DisplayName ?? step.User?.DisplayName),
+        SyncAction.SetGroup => entry.Set("name", step.Group!.Stored?.Name, step.Group.Name),
+        SyncAction.SetAlias or SyncAction.Forward => entry.Set("targets", null, step.Targets),
+        _ => entry,
     };
 
     public static SyncChange Describe(SyncStep step)

@@ -43,7 +43,7 @@ internal sealed record ArrivedReportView(
 internal sealed record ComplaintView(
     string User,
     string Tenant,
-    [property: Description("The messages that drew a complaint in the last 24 hours")] long LastDay,
+    [property: Description("The complaints of the last 24 hours")] long LastDay,
     [property: Description("The same for the last 90 days")] long Total,
     [property: Description("The user's new mail for remote recipients is held")] bool Held);
 

@@ -24,7 +24,7 @@ internal sealed class FeedbackOperations(
             .RunAsync<DomainReportsView>(async domain =>
             {
                 var since = new DateTimeOffset(time.GetUtcNow().UtcDateTime.Date).AddDays(-(days ?? DefaultDays));
-                return View(domain, await reports.SumAsync(domain.Id, since, cancellationToken));
+                return View(domain, await reports.SumAsync(domain, since, cancellationToken));
             });
 
     public async Task<Outcome<Page<ComplaintView>>> ListComplaintsAsync(

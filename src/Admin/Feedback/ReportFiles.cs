@@ -106,13 +106,24 @@ internal static class ReportFiles
                 ["total-successful-session-count"] = rows.Sum(static row => row.Total) - failed,
                 ["total-failure-session-count"] = failed,
             },
-            ["failure-details"] = ArrayOf(failures.Select(static row => new JsonObject
-            {
-                ["result-type"] = row.Session.Failure,
-                ["receiving-mx-hostname"] = row.Session.Host,
-                ["receiving-ip"] = row.Session.Address,
-                ["failed-session-count"] = row.Total,
-            })),
+            ["failure-details"] = ArrayOf(failures.Select(static row => Failure(row.Session, row.Total))),
         };
+    }
+
+    private static JsonObject Failure(TlsSession session, long total)
+    {
+        var details = new JsonObject
+        {
+            ["result-type"] = session.Failure,
+            ["receiving-mx-hostname"] = session.Host,
+            ["receiving-ip"] = session.Address,
+            ["failed-session-count"] = total,
+        };
+        if (session.Source.Length > 0)
+        {
+            details["sending-mta-ip"] = session.Source;
+        }
+
+        return details;
     }
 }

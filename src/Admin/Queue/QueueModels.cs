@@ -16,8 +16,8 @@ public sealed record QueuedView(
     string? LastError,
     [property: Description("The remote domain, or null for a local mailbox")] string? Domain = null,
     [property: Description(
-        "Why the message is held: limit (its sender exceeded the sending limit), operator (an administrator held it) "
-            + "or junk (a filter or DMARC flagged it). Null if the message is not held")]
+        "Why the message is held: limit (its sender exceeded the sending limit or drew complaints), operator (an "
+            + "administrator held it) or junk (a filter or DMARC flagged it). Null if the message is not held")]
     string? Held = null);
 
 public sealed record RetriedView(long Retried);

@@ -44,6 +44,8 @@ internal static class QueueReason
             return (row.LastError == Actors.Delivery.ElsewhereRows.HeldForTenant
                     ? $"It is held because the tenant of {user} has exceeded its sending limit "
                         + "('mailcluster sending show --tenant'). "
+                    : row.LastError == Actors.Delivery.ElsewhereRows.HeldForComplaints
+                    ? $"It is held because of complaints about the mail of {user} ('mailcluster complaint list'). "
                     : $"It is held because {user} has exceeded the sending limit "
                         + "('mailcluster sending show --user'; by default Outbound.MaxRecipientsPerUserAndHour, "
                         + "…AndDay). ")

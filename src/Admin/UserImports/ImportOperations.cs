@@ -65,13 +65,15 @@ internal sealed class ImportOperations(
         var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);
         await quotas.CheckAsync(caller, users, faults, cancellationToken);
         var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken) ?? "";
-        using var audit = Audit(
-            caller, users, aliases, domain => owners?.GetValueOrDefault(DomainName.ToAscii(domain)) ?? owner);
+        string TenantOf(string domain) => owners?.GetValueOrDefault(DomainName.ToAscii(domain)) ?? owner;
+        var added = new Dictionary<string, List<AuditChange>>(StringComparer.OrdinalIgnoreCase);
+        using var audit = Audit(caller, users, aliases, TenantOf, added);
         var result = await store.ImportAsync(
             new DirectoryImport(import.Tenant, users, aliases)
             {
                 ConfinedTo = caller.Tenant,
                 Owners = owners,
+                OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),
                 Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
@@ -105,9 +107,10 @@ internal sealed class ImportOperations(
             + "in if the export has the password")));
 
     /// <summary>Each tenant gets an entry with its own addresses.</summary>
+    /// <param name="added">Receives the list of each tenant's webhook events, which the store fills.</param>
     private static AuditScope? Audit(
         Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
-        Func<string, string> tenantOf)
+        Func<string, string> tenantOf, Dictionary<string, List<AuditChange>> added)
     {
         AuditScope? audit = null;
         foreach (var rows in users.Select(static user => (IsUser: true, user.LocalPart, user.Domain))
@@ -119,6 +122,7 @@ internal sealed class ImportOperations(
                 ?? (audit = caller.Audit("user.import", null, rows.Key));
             entry.Set("rows", null, rows.Count()).Set("users", null, names[true]).Set("aliases", null, names[false])
                 .NewTenant = rows.Key;
+            entry.Itemized = added[rows.Key] = [];
         }
 
         return audit;

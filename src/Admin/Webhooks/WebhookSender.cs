@@ -16,7 +16,8 @@ namespace MailCluster.Admin.Webhooks;
 /// </summary>
 internal sealed class WebhookSender : IAsyncDisposable
 {
-    private const int TurnsMax = 100;
+    private const int WebhooksMax = 100;
+    private const int TurnsPerWebhookMax = 8;
     private const int EventsPerTurn = 100;
 
     private static readonly TimeSpan s_poll = TimeSpan.FromSeconds(1);
@@ -31,7 +32,7 @@ internal sealed class WebhookSender : IAsyncDisposable
     /// <summary>The pauses between the attempts for one event. The last one repeats.</summary>
     private static readonly int[] s_retrySeconds = [5, 60, 300, 1800, 7200, 18_000, 36_000];
 
-    private readonly Dictionary<long, Task> _turns = [];
+    private readonly List<(long Webhook, RunningTurn Turn)> _turns = [];
     private readonly WebhookStore _store;
     private readonly Func<WebhookClient> _client;
     private readonly TimeProvider _time;
@@ -57,7 +58,8 @@ internal sealed class WebhookSender : IAsyncDisposable
 
     /// <summary>The job runner has cancelled the turns by now.</summary>
     public async ValueTask DisposeAsync() =>
-        await Task.WhenAll(_turns.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_turns.Select(static each => each.Turn.Work))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private static byte[] BodyOf(QueuedEvent queued)
     {
@@ -71,66 +73,84 @@ internal sealed class WebhookSender : IAsyncDisposable
         }.ToJsonString());
     }
 
-    private static WebhookTurn AfterFailure(WebhookAnswer answer, int failures, DateTimeOffset now)
+    private static WebhookTurn After(WebhookAnswer answer, WebhookTurn before, DateTimeOffset now)
     {
-        var pause = Math.Min(Math.Pow(2, Math.Min(failures - 1, 20)), s_pauseMax.TotalSeconds);
+        var failures = answer.IsFault ? before.Failures + 1 : 0;
+        if (!answer.ConcernsServer)
+        {
+            return new(now, failures, 0);
+        }
+
+        var pause = Math.Min(Math.Pow(2, Math.Min(before.Pauses, 20)), s_pauseMax.TotalSeconds);
         if (answer.Status is 429 or 503)
         {
             pause = Math.Clamp(answer.RetryAfter?.TotalSeconds ?? 0, pause, s_retryAfterMax.TotalSeconds);
         }
 
-        return new(now.AddSeconds(pause), failures, answer.Status == 410 ? "The server answered 410 Gone." : null);
+        var problem = answer.Status == 410 ? "The server answered 410 Gone." : null;
+        return new(now.AddSeconds(pause), failures, before.Pauses + 1, problem);
     }
 
     private async Task<JobStep> StartTurnsAsync(CancellationToken stop)
     {
-        List<Task> ended = [];
-        foreach (var (id, turn) in _turns.Where(static each => each.Value.IsCompleted).ToList())
+        var ended = _turns.FindAll(static each => each.Turn.Work.IsCompleted);
+        _turns.RemoveAll(ended.Contains);
+        var running = _turns.ToLookup(static each => each.Webhook, static each => each.Turn);
+        var (isUsed, busy) = (await _store.IsUsedAsync(stop), running.Count);
+        foreach (var webhook in isUsed ? await _store.ListDueAsync(_time.GetUtcNow(), 2 * WebhooksMax, stop) : [])
         {
-            _turns.Remove(id);
-            ended.Add(turn);
-        }
-
-        var isUsed = await _store.IsUsedAsync(stop);
-        foreach (var webhook in isUsed ? await _store.ListDueAsync(_time.GetUtcNow(), 2 * TurnsMax, stop) : [])
-        {
-            if (_turns.Count < TurnsMax && !_turns.ContainsKey(webhook.Id))
+            // While all slots are in use, no turn is overtaken, so that slow webhooks give theirs up.
+            List<RunningTurn> slow = [.. running[webhook.Id]];
+            if (busy < WebhooksMax && slow.Count < TurnsPerWebhookMax
+                && slow.TrueForAll(one => one.TryOvertake(_time.GetUtcNow())))
             {
-                _turns[webhook.Id] = TakeTurnAsync(webhook, stop);
+                var turn = new RunningTurn();
+                turn.Work = TakeTurnAsync(webhook, turn, slow, stop);
+                _turns.Add((webhook.Id, turn));
+                busy += slow is [] ? 1 : 0;
             }
         }
 
         // The runner reports the failure of a turn.
-        await Task.WhenAll(ended);
+        await Task.WhenAll(ended.Select(static each => each.Turn.Work));
         return isUsed ? JobStep.DoneFor(s_poll) : JobStep.Done;
     }
 
     /// <summary>A webhook whose turn throws is paused, or the runner's backoff would slow all the others.</summary>
-    private async Task TakeTurnAsync(Webhook webhook, CancellationToken stop)
+    private async Task TakeTurnAsync(Webhook webhook, RunningTurn own, List<RunningTurn> slow, CancellationToken stop)
     {
         try
         {
-            await SendAsync(webhook, stop);
+            await SendAsync(webhook, own, slow, stop);
         }
         catch (Exception e) when (e is not (OperationCanceledException or StoreUnavailableException))
         {
             var now = _time.GetUtcNow();
-            await _store.EndTurnAsync(webhook.Id, new(now + s_pauseMax, webhook.Failures), [], now - s_lifetime, stop);
+            await _store.EndTurnAsync(
+                webhook.Id, new(now + s_pauseMax, webhook.Failures, webhook.Pauses), [], now - s_lifetime, stop);
             throw;
         }
     }
 
-    /// <summary>Sends due events one at a time, until the server fails or the time is over.</summary>
-    private async Task SendAsync(Webhook webhook, CancellationToken stop)
+    /// <summary>Sends due events one at a time, until the server is unavailable or the time is over.</summary>
+    private async Task SendAsync(Webhook webhook, RunningTurn own, List<RunningTurn> slow, CancellationToken stop)
     {
         var (started, client) = (_time.GetUtcNow(), _client());
         var secrets = await _store.ReadSecretsAsync(webhook.Id, started, stop);
-        var (turn, attempted) = (new WebhookTurn(started, webhook.Failures), new List<QueuedEvent>());
+        var (turn, attempted) = (new WebhookTurn(started, webhook.Failures, webhook.Pauses), new List<QueuedEvent>());
         using var http = client.Guard.Open(isOfTenant: webhook.Tenant is not null);
-        var due = secrets is [] ? [] : await _store.ListDueEventsAsync(webhook.Id, started, EventsPerTurn, stop);
-        foreach (var queued in due)
+        var due = secrets is [] ? [] : await _store.ListDueEventsAsync(
+            webhook.Id, started, EventsPerTurn, [.. from one in slow from sent in one.Taken select sent.Id],
+            [.. slow.Select(static one => one.Taken[^1].Type)], stop);
+        if (due.IsEmpty)
+        {
+            return;
+        }
+
+        foreach (var queued in due.TakeWhile(next => own.TryBegin(next, _time.GetUtcNow())))
         {
             var answer = await client.PostAsync(http, webhook.Url, secrets, IdOf(queued), BodyOf(queued), stop);
+            own.Answered();
             var now = _time.GetUtcNow();
             var isOver = answer.IsSuccess || queued.Type == WebhookQueue.TestType;
             var pause = s_retrySeconds[Math.Min(queued.Attempts, s_retrySeconds.Length - 1)];
@@ -141,7 +161,7 @@ internal sealed class WebhookSender : IAsyncDisposable
                 Outcome = answer.Text,
             });
             Count(answer.IsSuccess ? "delivered" : "failed", 1);
-            turn = answer.ConcernsServer ? AfterFailure(answer, turn.Failures + 1, now) : new(now, 0);
+            turn = After(answer, turn, now);
             if (answer.ConcernsServer || now - started > s_turnTime)
             {
                 break;

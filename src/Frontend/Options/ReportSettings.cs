@@ -16,12 +16,12 @@ internal static class ReportSettings
                 $"Reads the reports and complaints that arrive for {ReportOptions.LocalPart}, postmaster and abuse in "
                 + "each hosted domain. \"mailcluster init\" turns this on."),
             HoldAfter = reader.Limit("HoldAfterComplaints", null, 1, 10_000,
-                "A user's new mail is held once this many messages have drawn a complaint in 24 hours. If null, "
+                "A user's new mail is held once it has drawn this many complaints in 24 hours. If null, "
                 + "no mail is held."),
             ComplaintSigners = ImmutableArray.CreateRange(
                 reader.Texts("ComplaintSigners", [],
                     "The From addresses, or domains with their subdomains, whose signed complaints count. If empty, "
-                    + "all count."),
+                    + "all count, but redacted ones only once per message."),
                 static name => name.Contains('@', StringComparison.Ordinal) ? name : DomainName.ToAscii(name)),
             SendsDmarc = reader.Flag("SendDmarc", false,
                 "Sends daily DMARC aggregate reports to the domains that ask for them. It needs SenderChecks."),

@@ -18,6 +18,10 @@ internal sealed partial class FeedbackEdge(ReportOptions options, IServiceProvid
 
     private ReportCounts Counts => field ??= services.GetRequiredService<ReportCounts>();
 
+    /// <summary>Whether the subject has the form of RFC 7489 §7.2.1.1 and RFC 8460 §5.3.</summary>
+    public static bool HasReportSubject(ReadOnlySpan<byte> head) =>
+        ReportSubject.IsMatch(Encoding.Latin1.GetString(head[..Math.Max(head.IndexOf("\r\n\r\n"u8), 0)]));
+
     /// <summary>
     /// Counts a message for the DMARC report to its author's domain. Bounces and reports are not counted, so that two
     /// hosts do not report on each other's reports forever.
@@ -26,7 +30,7 @@ internal sealed partial class FeedbackEdge(ReportOptions options, IServiceProvid
     {
         if (!options.SendsDmarc || message.Findings is not { Origin.Reported: not null } findings
             || message.Envelope.From.IsNull || ReportInspector.AppliesTo(message.Envelope)
-            || ReportSubject.IsMatch(Encoding.Latin1.GetString(head[..Math.Max(head.IndexOf("\r\n\r\n"u8), 0)]))
+            || HasReportSubject(head)
             || (outcome.Envelope is null && outcome.Refusal?.Code is not >= 500))
         {
             return;

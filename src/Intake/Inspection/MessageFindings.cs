@@ -22,6 +22,9 @@ internal sealed class MessageFindings
     /// <summary>A filter asked for quarantine, as virus scanners do. An allowed sender does not change that.</summary>
     public bool IsDangerous { get; set; }
 
+    /// <summary>The message's reports are stored, so the report address needs no copy.</summary>
+    public bool IsReadAsReport { get; set; }
+
     /// <summary>The From address is proved, so a calendar part may change a calendar.</summary>
     public bool IsAuthorVerified { get; set; }
 

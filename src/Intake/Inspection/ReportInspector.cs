@@ -12,8 +12,8 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Intake.Inspection;
 
 /// <summary>
-/// Reads the reports that arrive for a hosted domain, and stores them before the client gets its reply. Mail for the
-/// report address ends here. Mail for postmaster and abuse is read too, and is delivered as usual.
+/// Reads the reports that arrive for a hosted domain, and stores them before the client gets its reply. Other mail for
+/// the report address goes to the postmaster. Mail for postmaster and abuse is read too, and is delivered as usual.
 /// </summary>
 internal sealed class ReportInspector(
     ReportIntake intake, AccountDirectory directory, OriginCheck origin, IBodyStore bodies, SmtpClientOptions host)
@@ -24,13 +24,17 @@ internal sealed class ReportInspector(
 
     private static readonly RecipientVerdict ReportAddress = new RecipientVerdict.Local([]);
     private static readonly SmtpReply Busy = new(451, "4.3.2", "Too many reports are arriving, try again later");
-    private static readonly string[] ReadAddresses = [ReportOptions.LocalPart, AddressName.Postmaster, "abuse"];
+    private static readonly SmtpReply NoRoom = new(451, "4.2.0", "The postmaster cannot take mail, try again later");
+
+    private static readonly string[] ReadAddresses =
+        [ReportOptions.LocalPart, AddressName.Postmaster, AddressName.Abuse];
 
     private readonly SemaphoreSlim _turn = new(1);
     private int _waiting;
 
-    public static bool AppliesTo(SmtpTransaction envelope) => envelope.Recipients.Any(static to =>
-        ReadAddresses.Contains(to.Path.LocalPart, StringComparer.OrdinalIgnoreCase));
+    public static bool AppliesTo(SmtpTransaction envelope) => envelope.Recipients.Any(IsRead);
+
+    public static SmtpPath PostmasterOf(SmtpPath path) => new(AddressName.Postmaster, path.Domain);
 
     /// <summary>Whether the recipient is the report address, which has neither a mailbox nor a remote target.</summary>
     public static bool IsReportAddress(SmtpRecipient to) => to is { Mailboxes.IsEmpty: true, Elsewhere.IsEmpty: true }
@@ -45,17 +49,18 @@ internal sealed class ReportInspector(
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)
     {
         var ending = message.Envelope.Recipients.Index().Where(static to => IsReportAddress(to.Item)).ToList();
+        var isExpected = ending is not [] || FeedbackEdge.HasReportSubject(message.Arrival.Body.Head.Span);
         try
         {
             if (Interlocked.Increment(ref _waiting) > WaitingMax)
             {
-                return ending is [] ? InspectionVerdict.Pass.Unchanged : new InspectionVerdict.Refuse(Busy);
+                return isExpected ? new InspectionVerdict.Refuse(Busy) : InspectionVerdict.Pass.Unchanged;
             }
 
             var read = await ReadAsync(message, cancellationToken);
-            if (ending is not [] || read is { Reports: not [] } or { Complaint: not null })
+            if (isExpected || read is { Reports: not [] } or { Complaint: not null } or { HasDmarc: true })
             {
-                await FileAsync(message, read, ending.Select(static to => to.Item.Path.Domain!), cancellationToken);
+                message.Findings.IsReadAsReport = await FileAsync(message, read, cancellationToken);
             }
         }
         finally
@@ -63,10 +68,27 @@ internal sealed class ReportInspector(
             Interlocked.Decrement(ref _waiting);
         }
 
-        return new InspectionVerdict.Pass { WithoutRecipients = [.. ending.Select(static to => to.Index)] };
+        List<SmtpRecipient> passed = [];
+        foreach (var (_, to) in message.Findings.IsReadAsReport ? [] : ending)
+        {
+            if (await message.ResolveAsync(PostmasterOf(to.Path)) is not RecipientVerdict.Local way)
+            {
+                return new InspectionVerdict.Refuse(NoRoom);
+            }
+
+            passed.Add(to with { Mailboxes = way.Mailboxes, Elsewhere = way.Elsewhere, Expansion = way.Expansion });
+        }
+
+        return new InspectionVerdict.Pass
+        {
+            WithoutRecipients = [.. ending.Select(static to => to.Index)], AddedRecipients = [.. passed],
+        };
     }
 
     public void Dispose() => _turn.Dispose();
+
+    private static bool IsRead(SmtpRecipient to) =>
+        ReadAddresses.Contains(to.Path.LocalPart, StringComparer.OrdinalIgnoreCase);
 
     /// <returns>Null if the message is too large.</returns>
     private async Task<ReportMessage?> ReadAsync(ArrivedMessage message, CancellationToken cancellationToken)
@@ -91,19 +113,37 @@ internal sealed class ReportInspector(
         }
     }
 
-    /// <param name="domains">The domains at whose report address the message has arrived.</param>
-    private async Task FileAsync(
-        ArrivedMessage message, ReportMessage? read, IEnumerable<string> domains, CancellationToken cancellationToken)
+    /// <returns>False if something in the message was not used.</returns>
+    private async Task<bool> FileAsync(ArrivedMessage message, ReportMessage? read, CancellationToken cancellationToken)
     {
         var from = await IdentifyAsync(message, read, cancellationToken);
-        var problem =
-            read is null ? "The message is too large." : await intake.FileAsync(read, from, cancellationToken);
-        foreach (var name in problem is null ? [] : domains)
+        var addressed = await DomainsOfAsync(IsRead);
+        if ((read is null ? "The message is too large."
+            : await intake.FileAsync(read, from, addressed, cancellationToken)) is not { } problem)
         {
-            if (await directory.FindHostedAsync(name, cancellationToken) is { } domain)
+            return true;
+        }
+
+        var isLost = read?.HasLoss ?? true;
+        foreach (var domain in isLost ? addressed : await DomainsOfAsync(IsReportAddress))
+        {
+            await intake.NoteProblemAsync(domain, from, problem, isLost, cancellationToken);
+        }
+
+        return false;
+
+        async Task<List<DomainRecord>> DomainsOfAsync(Func<SmtpRecipient, bool> isMeant)
+        {
+            List<DomainRecord> domains = [];
+            foreach (var to in message.Envelope.Recipients.Where(isMeant))
             {
-                await intake.NoteProblemAsync(domain.Id, from, problem!, cancellationToken);
+                if (to.Path.Domain is { } name && await directory.FindHostedAsync(name, cancellationToken) is { } one)
+                {
+                    domains.Add(one);
+                }
             }
+
+            return domains;
         }
     }
 

@@ -2,11 +2,8 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Messages.Reports;
 using MailCluster.Remote.SenderChecks;
-using MailCluster.Shared;
-using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Stores.Feedback;
 
 namespace MailCluster.Intake.Inspection;
@@ -19,15 +16,10 @@ internal sealed record ReportSender(string Author, string QueueId, string Proved
 /// <summary>Files the reports and complaints that a message holds.</summary>
 internal sealed class ReportIntake(
     ReportOptions options, ReportStore reports, ComplaintStore complaints, AccountDirectory directory,
-    TraceSearch trace, ReportMetrics metrics, TimeProvider time)
+    ComplaintIntake complaintIntake, ReportMetrics metrics, TimeProvider time)
 {
-    /// <summary>The search for the copies of a reported message reads at most this many trace events.</summary>
-    private const int EventsMax = 1000;
-
-    /// <summary>The search for an unknown Message-ID reads the keys of the whole trace.</summary>
-    private const int SearchesMax = 4;
-
-    private int _searches;
+    /// <summary>The search for a hosted parent domain skips names with more labels.</summary>
+    private const int LabelsMax = 8;
 
     public Job CreateJob() => new("report-expiry", JobScope.Cluster, Job.IdleInterval, async (_, stop) =>
     {
@@ -38,16 +30,18 @@ internal sealed class ReportIntake(
         FirstDelay = TimeSpan.FromMinutes(5),
     };
 
+    /// <param name="addressed">The domains that the message was sent to.</param>
     /// <returns>Why something in the message was not used, or null.</returns>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async Task<string?> FileAsync(ReportMessage message, ReportSender from, CancellationToken cancellationToken)
+    public async Task<string?> FileAsync(
+        ReportMessage message, ReportSender from, List<DomainRecord> addressed, CancellationToken cancellationToken)
     {
         var (signer, proved) = (from.IsSigned ? from.Proved : "", from.Proved);
         if (message.Complaint is { } complaint)
         {
             return signer.Length == 0 ? "The complaint lacks its sender's DKIM signature."
                 : !MayComplain(from) ? "The complaint's sender is not in Reports.ComplaintSigners."
-                : await FileAsync(complaint, signer, cancellationToken);
+                : await complaintIntake.FileAsync(complaint, signer, cancellationToken);
         }
 
         var problem = message.Problem ?? (message.Reports is [] ? "The message holds no report." : null);
@@ -56,14 +50,14 @@ internal sealed class ReportIntake(
             if (report.Kind == ReportKind.Tls && signer.Length == 0)
             {
                 problem = "The TLS report lacks its sender's DKIM signature (RFC 8460 §3).";
+                continue;
             }
-            else if (await directory.FindHostedAsync(report.Domain.TrimEnd('.'), cancellationToken) is not { } domain)
+
+            var domains = await FindDomainsAsync(report, addressed, cancellationToken);
+            problem = domains is [] ? "The report is about a domain that is not hosted here." : problem;
+            foreach (var domain in domains)
             {
-                problem = "The report is about a domain that is not hosted here.";
-            }
-            else
-            {
-                var isNew = await reports.AddAsync(domain.Id, report, proved, time.GetUtcNow(), cancellationToken);
+                var isNew = await reports.AddAsync(domain, report, proved, time.GetUtcNow(), cancellationToken);
                 metrics.Received(!isNew ? "ignored" : report.Kind == ReportKind.Tls ? "tls" : "dmarc");
             }
         }
@@ -72,13 +66,14 @@ internal sealed class ReportIntake(
     }
 
     /// <summary>Shows the tenant that a message to its report address was not used.</summary>
-    public Task NoteProblemAsync(DomainId domain, ReportSender from, string problem, CancellationToken stop)
+    public Task NoteProblemAsync(
+        DomainRecord domain, ReportSender from, string problem, bool isLost, CancellationToken stop)
     {
         metrics.Received("ignored");
         var now = time.GetUtcNow();
         var note = new ReceivedReport(
             ReportKind.Unreadable, "", ReceivedReport.Clean(from.Author), from.QueueId, now, [], problem);
-        return reports.AddAsync(domain, note, from.Proved, now, stop);
+        return reports.AddAsync(domain, note with { IsLost = isLost }, from.Proved, now, stop);
     }
 
     private bool MayComplain(ReportSender from) => options.ComplaintSigners.IsEmpty
@@ -86,40 +81,25 @@ internal sealed class ReportIntake(
             trusted.Equals(from.Author, StringComparison.OrdinalIgnoreCase)
             || QueryName.IsAtOrBelow(from.Proved, trusted));
 
-    private async Task<TracePage> SearchAsync(Complaint complaint, CancellationToken cancellationToken)
-    {
-        var filter = new TraceFilter { Kind = TraceKind.Sent, MessageId = complaint.MessageId };
-        try
-        {
-            return Interlocked.Increment(ref _searches) <= SearchesMax
-                ? await trace.FindAsync(filter, null, EventsMax, cancellationToken)
-                : throw new StoreUnavailableException("Too many complaints are being looked up in the trace.");
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _searches);
-        }
-    }
-
     /// <summary>
-    /// The sender is taken from the trace, never from the report. Queue ids can be guessed, so they only tell apart
-    /// users who have sent the same Message-ID.
+    /// A DMARC record also covers subdomains (RFC 7489 §6.6.3), and some reporters then name the subdomain. Such a
+    /// report belongs to the nearest hosted domain, and to a higher one that it was sent to.
     /// </summary>
-    private async Task<string?> FileAsync(Complaint complaint, string signer, CancellationToken cancellationToken)
+    private async Task<List<DomainRecord>> FindDomainsAsync(
+        ReceivedReport report, List<DomainRecord> addressed, CancellationToken cancellationToken)
     {
-        var sent = (await SearchAsync(complaint, cancellationToken)).Events
-            .RemoveAll(static one => one.User.Length == 0 || one.Sender.Length == 0);
-        var quoted = sent.RemoveAll(one => !complaint.Header.Contains(
-            FormattableString.Invariant($" id {one.Message.Value:X}"), StringComparison.Ordinal));
-        if ((quoted.IsEmpty ? sent : quoted).DistinctBy(static one => one.User).ToList() is not [var copy]
-            || await directory.FindLoginAsync(copy.User, cancellationToken) is not { } user)
+        var labels = report.Domain.TrimEnd('.').Split('.');
+        var parents = Enumerable.Range(1, report.Kind == ReportKind.Dmarc ? labels.Length - 1 : 0);
+        List<DomainRecord> domains = [];
+        foreach (var first in parents.TakeLast(LabelsMax).Prepend(0))
         {
-            return "The complaint is about no message that the trace shows as sent by a user.";
+            if (await directory.FindHostedAsync(string.Join('.', labels[first..]), cancellationToken) is { } domain
+                && (domains is [] || addressed.Exists(one => one.Id == domain.Id)))
+            {
+                domains.Add(domain);
+            }
         }
 
-        var isNew = await complaints.AddAsync(
-            user, copy.Message, signer, options.HoldAfter, time.GetUtcNow(), cancellationToken);
-        metrics.Received(isNew ? "complaint" : "ignored");
-        return null;
+        return domains;
     }
 }

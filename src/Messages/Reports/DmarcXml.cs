@@ -54,6 +54,7 @@ internal static partial class DmarcXml
         return new(
             ReportKind.Dmarc, domain, reporter, ValueOf(about, "report_id"), begins, [.. rows.OfType<ReportRow>()],
             rows.Count > ReceivedReport.RowsMax ? "The report has too many rows, and only the first were read."
+            : !text.Contains("</feedback>", StringComparison.OrdinalIgnoreCase) ? "The report is cut off."
             : ReceivedReport.DescribeSkipped(rows.Count(static row => row is null)));
     }
 

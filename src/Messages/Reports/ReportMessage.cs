@@ -11,7 +11,9 @@ namespace MailCluster.Messages.Reports;
 
 /// <summary>A complaint about a message (RFC 5965).</summary>
 /// <param name="Header">The beginning of the reported message, which has our queue id unless it was cut out.</param>
-internal sealed record Complaint(string MessageId, string Header);
+/// <param name="Recipients">The recipients that the report names. Many providers remove or alter them.</param>
+/// <param name="Identity">A text that is the same only if the same report arrives again.</param>
+internal sealed record Complaint(string MessageId, string Header, string[] Recipients, string Identity);
 
 /// <summary>
 /// Finds the reports in a message. Attachments are recognized by their first bytes, because their types and names are
@@ -30,6 +32,8 @@ internal sealed partial class ReportMessage
 
     private int _room = UnpackedOctetsMax;
     private string _tlsDomain = "";
+    private string _identity = "";
+    private bool _isTlsFile;
 
     private ReportMessage()
     {
@@ -41,6 +45,18 @@ internal sealed partial class ReportMessage
 
     /// <summary>Why something that looks like a report cannot be used, or null.</summary>
     public string? Problem { get; private set; }
+
+    /// <summary>A file that may be a DMARC report was not read.</summary>
+    public bool HasLoss { get; private set; }
+
+    /// <summary>A file is known to be a DMARC report, whether it could be read or not.</summary>
+    public bool HasDmarc { get; private set; }
+
+    /// <summary>The field of RFC 5965 §3.3, and that of Hotmail.</summary>
+    [GeneratedRegex(
+        @"(?im)^(?:Original-Rcpt-To|X-HmXmrOriginalRecipient):\s*(?:rfc822; *)?<?([^\s<>]+)",
+        RegexOptions.CultureInvariant)]
+    private static partial Regex Recipient { get; }
 
     /// <summary>The feedback types that are no complaint (RFC 6430, RFC 6591).</summary>
     [GeneratedRegex(@"(?im)^Feedback-Type:\s*(?:auth-failure|not-spam)", RegexOptions.CultureInvariant)]
@@ -55,12 +71,13 @@ internal sealed partial class ReportMessage
                 new(bodies, default(FolderMessage) with { Octets = length, WireOctets = length }, octets))
                 .ConfigureAwait(false);
             read._tlsDomain = ReceivedReport.Clean(tree.Message.Headers["TLS-Report-Domain"]);
-            var parts = tree.Message.BodyParts.Take(FilesMax);
+            read._identity = $"{tree.Message.Headers[HeaderId.MessageId]} {tree.Message.Headers[HeaderId.Date]}";
+            var parts = read.FirstOf(tree.Message.BodyParts);
             read.AddParts([.. parts.Select(part => (tree.HeaderOf(part), Decode(tree, part, octets)))]);
         }
         catch (FormatException)
         {
-            read.Problem = "The message's MIME structure cannot be read.";
+            read.Lose("The message's MIME structure cannot be read.");
         }
 
         return read;
@@ -74,6 +91,20 @@ internal sealed partial class ReportMessage
     private static string BeginningOf(byte[] content) =>
         Encoding.UTF8.GetString(content, 0, Math.Min(content.Length, HeaderOctetsMax)).TrimStart();
 
+    private void Lose(string problem) => (Problem, HasLoss) = (problem, HasLoss || !_isTlsFile);
+
+    private List<T> FirstOf<T>(IEnumerable<T> files)
+    {
+        List<T> first = [.. files.Take(FilesMax + 1)];
+        if (first.Count > FilesMax)
+        {
+            first.RemoveAt(FilesMax);
+            Lose("The message has too many files, and only the first were read.");
+        }
+
+        return first;
+    }
+
     private void AddParts(List<(PartHeader Header, byte[] Content)> parts)
     {
         var feedback = parts.Find(static part => part.Header.Is("message", "feedback-report")).Content;
@@ -85,10 +116,15 @@ internal sealed partial class ReportMessage
         if (feedback is not null || original.Contains("X-HmXmrOriginalRecipient:", StringComparison.OrdinalIgnoreCase))
         {
             var id = MessageIdText.FromMessage(Encoding.UTF8.GetBytes(original + "\r\n"));
-            Problem = feedback is not null && OtherFeedback.IsMatch(BeginningOf(feedback))
-                ? "The feedback report is no complaint."
+            var fields = BeginningOf(feedback ?? []);
+            Problem = OtherFeedback.IsMatch(fields) ? "The feedback report is no complaint."
                 : id.Length == 0 ? "The complaint does not quote a Message-ID." : null;
-            Complaint = Problem is null ? new(id, original) : null;
+
+            // The sender could have written such a field too, but only below our Received field.
+            var named = Recipient.IsMatch(fields) ? Recipient.Matches(fields)
+                : Recipient.Matches(original.Split(["\r\n\r\n", "Received:"], StringSplitOptions.None)[0]);
+            string[] recipients = [.. named.Select(static one => one.Groups[1].Value)];
+            Complaint = Problem is null ? new(id, original, recipients, _identity + fields + original) : null;
             return;
         }
 
@@ -96,16 +132,17 @@ internal sealed partial class ReportMessage
         {
             try
             {
+                _isTlsFile = false;
                 AddFile(content);
             }
             catch (Exception e) when (e is InvalidDataException or IOException or NotSupportedException
                 or ArgumentException)
             {
-                Problem = "An attachment cannot be unpacked.";
+                Lose("An attachment cannot be unpacked.");
             }
             catch (FormatException unusable)
             {
-                Problem = unusable.Message;
+                Lose(unusable.Message);
             }
         }
     }
@@ -121,7 +158,8 @@ internal sealed partial class ReportMessage
         else if (content is [(byte)'P', (byte)'K', 3, 4, ..])
         {
             using var archive = new ZipArchive(stream);
-            foreach (var entry in archive.Entries.Where(static entry => entry.Name.Length > 0).Take(FilesMax))
+            var isOfficeFile = (archive.GetEntry("[Content_Types].xml") ?? archive.GetEntry("mimetype")) is not null;
+            foreach (var entry in FirstOf(archive.Entries.Where(entry => !isOfficeFile && entry.Name.Length > 0)))
             {
                 using var unpacked = entry.Open();
                 AddText(unpacked, isPacked: true);
@@ -144,12 +182,14 @@ internal sealed partial class ReportMessage
         }
 
         var text = all.ToString();
-        if (text.AsSpan().TrimStart().StartsWith('{'))
+        _isTlsFile = text.AsSpan().TrimStart().StartsWith('{');
+        if (_isTlsFile)
         {
             Reports.AddRange(TlsJson.Read(text, _tlsDomain));
         }
         else if (DmarcXml.Root.IsMatch(text))
         {
+            HasDmarc = true;
             Reports.Add(DmarcXml.Read(text));
         }
         else if (isPacked)

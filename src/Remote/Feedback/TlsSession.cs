@@ -32,7 +32,9 @@ internal sealed record TlsPolicy(string Domain, string Type, string Lines)
 
 /// <summary>The fields that identify one row of a TLS report.</summary>
 /// <param name="Failure">A result type of RFC 8460 §4.3, or empty for a success.</param>
-internal sealed record TlsSession(string Type, string Lines, string Failure, string Host, string Address)
+/// <param name="Source">Our address in a failed session. The counts of 0.7.0 have none.</param>
+internal sealed record TlsSession(
+    string Type, string Lines, string Failure, string Host, string Address, string Source = "")
 {
     /// <summary>Judges an attempt to connect. Returns null if it failed before TLS could be tried.</summary>
     public static TlsSession? Of(RemoteHost host, IPAddress address, RemoteConnection connection, HostFault? fault)
@@ -50,15 +52,15 @@ internal sealed record TlsSession(string Type, string Lines, string Failure, str
             _ => null,
         };
         return failure is null ? null : failure is "" ? new(policy.Type, policy.Lines, "", "", "")
-            : new(policy.Type, policy.Lines, failure, host.Name, address.ToString());
+            : new(policy.Type, policy.Lines, failure, host.Name, address.ToString(), $"{connection.LocalAddress}");
     }
 
     public static TlsSession Read(string text)
     {
         var all = text.Split('\t');
-        return new(all[0], all[1], all[2], all[3], all[4]);
+        return new(all[0], all[1], all[2], all[3], all[4], all.ElementAtOrDefault(5) ?? "");
     }
 
     /// <summary>Returns the stored form, in which tabs separate the values.</summary>
-    public string Write() => string.Join('\t', Type, Lines, Failure, Host, Address);
+    public string Write() => string.Join('\t', Type, Lines, Failure, Host, Address, Source);
 }

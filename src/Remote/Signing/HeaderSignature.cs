@@ -26,6 +26,9 @@ internal static class HeaderSignature
     [
         "date", "message-id", "in-reply-to", "references", "mime-version", "content-type",
         "content-transfer-encoding", "sender",
+
+        // RFC 8460 §5.3.
+        "tls-report-domain", "tls-report-submitter",
     ];
 
     /// <summary>These fields are not oversigned, because mailing lists and resenders prepend their own.</summary>

@@ -70,6 +70,9 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
     /// <summary>The server's address, once connected.</summary>
     public IPAddress? Address { get; private set; }
 
+    /// <summary>Our address, which stays known after the socket is closed.</summary>
+    public IPAddress? LocalAddress { get; private set; }
+
     /// <summary>The server offers STARTTLS, but TLS failed and the connection is in plaintext.</summary>
     public bool IsDowngraded { get; set; }
 
@@ -90,7 +93,7 @@ internal sealed class RemoteConnection(HostKey key, AddressFamily family, TimePr
         }
 
         await _socket.ConnectAsync(new IPEndPoint(address, port)).ConfigureAwait(false);
-        Address = address;
+        (Address, LocalAddress) = (address, (_socket.LocalEndPoint as IPEndPoint)?.Address);
         _stream = new NetworkStream(_socket, ownsSocket: true);
     }
 

@@ -15,8 +15,14 @@ internal sealed record WebhookAnswer(int Status, string Text, TimeSpan? RetryAft
 {
     public bool IsSuccess => Status is >= 200 and < 300;
 
-    /// <summary>The failure would hit any other event too. A server can refuse one event with these codes.</summary>
-    public bool ConcernsServer => !IsSuccess && Status is not (400 or 409 or 413 or 422);
+    /// <summary>The server has not seen the event.</summary>
+    public bool IsUnreachable { get; init; }
+
+    /// <summary>The server does not work. With these codes, a working one refuses an event.</summary>
+    public bool IsFault => !IsSuccess && Status is not (400 or 409 or 413 or 422);
+
+    /// <summary>All events must wait. Any other failure, even a timeout, can be caused by one event.</summary>
+    public bool ConcernsServer => IsUnreachable || Status is 410 or 429 || (Status == 503 && RetryAfter is not null);
 }
 
 /// <summary>Posts signed events.</summary>
@@ -51,7 +57,11 @@ internal sealed class WebhookClient(
         }
         catch (HttpRequestException failure)
         {
-            return new(0, GuardedHttp.Describe(failure));
+            return new(0, GuardedHttp.Describe(failure))
+            {
+                IsUnreachable = failure.HttpRequestError is HttpRequestError.ConnectionError
+                    or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError,
+            };
         }
     }
 }

@@ -25,6 +25,9 @@ internal static class DeliveryOutcomes
     public const string Junk = "junk: ";
     public const string NotJunk = "not junk: ";
 
+    /// <summary>The stored reason of the "removed" event of a report, which has reached its destination.</summary>
+    public const string Report = "read as a report";
+
     /// <summary>A removal belongs to the delivery only if a rule or an operator caused it, not a POP3 client.</summary>
     public static bool IsDeliveryStep(in TraceEvent what) => what is
         { Kind: TraceKind.Delivered or TraceKind.Waiting or TraceKind.Refused or TraceKind.Sent or TraceKind.Returned }
@@ -54,7 +57,7 @@ internal static class DeliveryOutcomes
         TraceKind.Delivered => DeliveryOutcome.Delivered,
         TraceKind.Sent => DeliveryOutcome.Sent,
         TraceKind.Returned => DeliveryOutcome.Bounced,
-        TraceKind.Removed => DeliveryOutcome.Discarded,
+        TraceKind.Removed => what.Reason == Report ? DeliveryOutcome.Delivered : DeliveryOutcome.Discarded,
         TraceKind.Refused => what.Reason.StartsWith('4') ? DeliveryOutcome.Deferred : DeliveryOutcome.Refused,
         _ => Waits(what, Quarantined) ? DeliveryOutcome.Quarantined : DeliveryOutcome.Queued,
     };

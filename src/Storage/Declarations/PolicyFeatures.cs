@@ -63,7 +63,20 @@ internal static class PolicyFeatures
             OfDomain("report_row", "report").Transient(Expires),
             OfDomain("received_report", "id").Transient(Expires),
             OfUser("complaint", "body", owner: "account").Transient(Expires),
-            OfUser("complaint_hold", "account", owner: "account").Transient("it follows from this host's complaints")),
+            OfUser("further_complaint", "body", owner: "account").Transient(Expires)),
+        new(
+            "hold for complaints",
+            OfUser("complaint_hold", "account", owner: "account")
+                .Copied(Authority.Host, Number("is_held", 1, 1), Time("changed")) with
+            {
+                Where = "account = $1 AND is_held = 1",
+                FindConflict = static async (session, owner, _) => await session.NumberAsync(
+                    "SELECT changed FROM complaint_hold WHERE account = $1 AND is_held = 0", owner.Id)
+                    .ConfigureAwait(false) is null ? null : "this host has released the user",
+            })
+        {
+            Conversion = Conversions.OfMailbox,
+        },
         new(
             "webhooks",
             new DeclaredTable("webhook", OwnerKind.Tenant, "tenant", "id")

@@ -14,10 +14,9 @@ internal static class AuditSql
         + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, coalesce((SELECT id FROM tenant WHERE folded = $10), $9), "
         + "(SELECT name FROM tenant WHERE id = $9 OR folded = $10 LIMIT 1))";
 
-    /// <summary>Returns the insert of the entry, followed by that of its webhook event, if it has one.</summary>
+    /// <summary>Returns the insert of the entry, followed by those of its webhook events.</summary>
     public static (string Sql, object[] Values)[] StatementsOf(AuditEntry entry, DateTimeOffset now) =>
-        WebhookEvent.Of(entry, now) is { } change
-            ? [(Insert, Values(entry, now)), WebhookQueue.StatementOf(change)] : [(Insert, Values(entry, now))];
+        [(Insert, Values(entry, now)), .. WebhookEvent.Of(entry, now).Select(WebhookQueue.StatementOf)];
 
     private static object[] Values(AuditEntry entry, DateTimeOffset now) =>
     [

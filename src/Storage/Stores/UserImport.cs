@@ -74,7 +74,7 @@ internal static class UserImport
         {
             foreach (var domain in plan.Domains)
             {
-                _ = await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false);
+                _ = await WriteAsync(session, import, domain, plan.TenantOf(domain), now).ConfigureAwait(false);
             }
         }
 
@@ -117,7 +117,7 @@ internal static class UserImport
                 _ = domain.NewAliases.RemoveAll(refused.Contains);
                 string[] added = [.. domain.NewUsers.Select(static user => Folded.LocalPart(user.LocalPart))];
                 await gate.MarkNewAsync(
-                    await WriteAsync(session, domain, plan.TenantOf(domain), now).ConfigureAwait(false),
+                    await WriteAsync(session, import, domain, plan.TenantOf(domain), now).ConfigureAwait(false),
                     domain.Record is null ? null : [.. added.Except(domain.Users.Keys)]).ConfigureAwait(false);
             }
 
@@ -154,7 +154,7 @@ internal static class UserImport
     }
 
     private static async ValueTask<DomainRecord> WriteAsync(
-        ISqlSession session, PlannedDomain domain, string tenant, DateTimeOffset now)
+        ISqlSession session, DirectoryImport import, PlannedDomain domain, string tenant, DateTimeOffset now)
     {
         var record = domain.Record ?? await session.InsertDomainAsync(tenant, domain.Name, now).ConfigureAwait(false);
 
@@ -179,6 +179,13 @@ internal static class UserImport
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
             .ConfigureAwait(false);
+        import.OnAdded(domain.Name,
+        [
+            .. domain.Record is null ? [new("domain", null, record.Name)] : (AuditChange[])[],
+            .. domain.NewUsers.Select(user => new AuditChange(
+                user.Suspended ? "suspendedUser" : "user", null, $"{user.LocalPart}@{record.Name}")),
+            .. domain.NewAliases.Select(alias => new AuditChange("alias", null, $"{alias.LocalPart}@{record.Name}")),
+        ]);
         return record;
     }
 }

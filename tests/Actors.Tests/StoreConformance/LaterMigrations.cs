@@ -92,7 +92,7 @@ internal static class LaterMigrations
 
     private const string UndoReports =
         "DROP TABLE received_report; DROP TABLE report_row; DROP TABLE complaint; DROP TABLE complaint_hold; "
-        + "DROP TABLE report_count; DROP TABLE report_refusal; ";
+        + "DROP TABLE report_count; DROP TABLE report_refusal; DROP TABLE further_complaint; ";
 
     private const string UndoWebhooks = "DROP TABLE webhook; DROP TABLE webhook_event; ";
 

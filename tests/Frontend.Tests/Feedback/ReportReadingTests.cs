@@ -1,6 +1,8 @@
 using System.Text;
 using MailCluster.Admin.Feedback;
 using MailCluster.Messages.Reports;
+using MailCluster.Remote.Feedback;
+using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores.Feedback;
 using MimeKit;
 using Xunit;
@@ -163,6 +165,54 @@ public sealed class ReportReadingTests
 
         Assert.Contains(text, advice, StringComparison.Ordinal);
         Assert.Equal(text == "is safe", isSafe);
+    }
+
+    [Theory]
+    [InlineData("bills.test", 8, 1, true, false)]
+    [InlineData("bills.test", 1, 200, false, false)]
+    [InlineData("", 3, 1, false, false)]
+    [InlineData("", 8, 10, true, false)]
+    [InlineData("", 8, 1, true, true)]
+    [InlineData("", 1, 200, false, true)]
+    public void A_failing_source_is_named_and_a_steady_one_makes_reject_unsafe(
+        string proved, int days, int perDay, bool changesAddress, bool isSafe)
+    {
+        var sums = new ReportSums([], [new("large.test", 48_000, 47_800), new("tiny.test", 1, 0)], 8, [], [], [])
+        {
+            Failures =
+            [
+                .. Enumerable.Range(1, days).Select(day =>
+                    new FailureSum($"198.51.100.{(changesAddress ? day : 1)}", proved, "", $"{day}", perDay)),
+            ],
+        };
+
+        var advice = RejectAdvice.Of(sums);
+
+        Assert.Equal(isSafe, advice.IsSafe);
+        Assert.Matches($"^[^%]*{proved}.* 198.51.100.1", advice.Text);
+    }
+
+    [Fact]
+    public void A_tls_failure_has_our_address_unless_it_was_counted_without()
+    {
+        var session = new TlsSession("sts", "", "certificate-expired", "mx.a.test", "192.0.2.1", "192.0.2.9");
+
+        var json = ReportFiles.Tls(
+            new(default, "r@r.test", 1), [new(1, session.Write(), 1), new(2, "sts\t\tvalidation-failure\tmx\t::1", 1)]);
+
+        Assert.StartsWith(
+            "\"192.0.2.9\"", json.Split("\"sending-mta-ip\":").Skip(1).Single(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_signature_of_a_tls_report_covers_its_two_fields()
+    {
+        var text = "From: r@r.test\r\nTLS-Report-Domain: a.test\r\nTLS-Report-Submitter: r.test\r\n\r\n"u8.ToArray();
+        var key = SigningDomain.Key.Of(SigningKeys.Make("r.test", SigningKeys.Ed25519, default));
+
+        var field = HeaderSignature.Write(MessageHeader.Read(text, isWhole: true)!, [], [key], "r.test", default);
+
+        Assert.Matches("h=[^;]*tls-report-domain[^;]*tls-report-submitter", Encoding.ASCII.GetString(field));
     }
 
     private static IEnumerable<string> RowsOf(ReportMessage read) => Assert.Single(read.Reports).Rows

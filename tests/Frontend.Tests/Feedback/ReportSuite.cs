@@ -4,11 +4,17 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Feedback;
+using MailCluster.Frontend.Tests.Management;
 using MailCluster.Intake.Inspection;
 using MailCluster.Messages.Reports;
 using MailCluster.Shared;
+using MailCluster.Shared.Sending;
+using MailCluster.Shared.Tracing;
+using MailCluster.Storage.Stores.Feedback;
 using MailKit.Net.Smtp;
+using Microsoft.Extensions.DependencyInjection;
 using MimeKit;
 using MimeKit.Cryptography;
 using Org.BouncyCastle.Crypto.Parameters;
@@ -126,7 +132,13 @@ public abstract class ReportSuite(FeedbackNode node)
         Assert.Equal(
             [ElsewhereRows.HeldForComplaints],
             await node.SqlAsync("SELECT last_error FROM spool WHERE sender = $1", ann));
+        await FeedbackNode.UntilAsync(async () => await node.ReadAsync(ann, "INBOX") is [_]);
+        Assert.Contains("complaints", (await node.ReadAsync(ann, "INBOX"))[0].TextBody, StringComparison.Ordinal);
+        var export = node.NewPath();
+        await node.OkAsync($"export tenant {domain}", export);
         await node.OkAsync($"complaint release {ann}");
+        Assert.Contains(
+            "has released", await node.OkAsync($"import export --tenant {domain}", export), StringComparison.Ordinal);
         await node.SendAsync(ann, $"x@{far}", $"From: {ann}\n\ntext", login: ann);
         await FeedbackNode.UntilAsync(async () => (await ReadRemoteAsync(remote, far)).Count == 3);
 
@@ -186,6 +198,145 @@ public abstract class ReportSuite(FeedbackNode node)
         await AssertValidAsync(files[0]);
     }
 
+    [Fact]
+    public async Task The_advice_covers_subdomains_and_stays_with_its_name_in_dns()
+    {
+        var (domain, far) = (await node.AddTenantAsync(), node.AddSendingDomain());
+        var passing = ReportSamples.Row.Replace("<count>3", "<count>600", StringComparison.Ordinal);
+        var failing = ReportSamples.Row.Replace("<dkim>pass", "<dkim>fail", StringComparison.Ordinal);
+        await ReportAsync(passing, domain, 7);
+        Assert.Contains("is safe", await AdviceAsync(domain), StringComparison.Ordinal);
+
+        await ReportAsync(failing, $"shop.{domain}", 3);
+        await node.OkAsync($"domain rename {domain} new-{domain}");
+
+        Assert.Matches($"not safe.* a.test at 192.0.2.1, sending as shop.{domain} ", await AdviceAsync(domain));
+        Assert.Contains("too early", await AdviceAsync($"new-{domain}"), StringComparison.Ordinal);
+        await node.SqlAsync("UPDATE received_report SET hosted_name = '' WHERE hosted_name = $1 RETURNING ''", domain);
+        Assert.Contains("too early", await AdviceAsync($"new-{domain}"), StringComparison.Ordinal);
+
+        async Task ReportAsync(string row, string about, int days)
+        {
+            var today = ReportCounts.DayOf(TimeProvider.System.GetUtcNow());
+            for (var day = today - days; day < today; day++)
+            {
+                await SendReportAsync(far, $"mail-reports@{domain}", ReportSamples.Dmarc(row, about, day * 86_400));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("mail-reports", "</feedback>")]
+    [InlineData("mail-reports", "</row>")]
+    [InlineData("mail-reports", "<feedback>")]
+    [InlineData("postmaster", "<begin>")]
+    public async Task A_damaged_report_withholds_the_advice_if_its_sender_is_proved(string to, string missing)
+    {
+        var (domain, far) = (await node.AddTenantAsync(), node.AddSendingDomain());
+        var text = ReportSamples.Dmarc(domain: domain).Replace(missing, "", StringComparison.Ordinal);
+
+        await SendReportAsync("unproved.test", $"{to}@{domain}", text);
+        Assert.Contains("too early", await AdviceAsync(domain), StringComparison.Ordinal);
+        await SendReportAsync(far, $"{to}@{domain}", text);
+
+        Assert.Contains($"{far} were dropped", await AdviceAsync(domain), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_report_above_the_daily_limit_withholds_the_advice_unless_it_is_a_repeat()
+    {
+        var (domain, far) = (await node.AddTenantAsync(), node.AddSendingDomain());
+        await SendReportAsync(far, $"mail-reports@{domain}", ReportSamples.Dmarc(domain: domain));
+        await node.SqlAsync(
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 199) INSERT INTO received_report "
+            + "SELECT domain, i, 1, received, 0, '', signer, 0, '', '', '', 0 FROM n, received_report "
+            + "WHERE signer = $1", far);
+
+        await SendReportAsync(far, $"mail-reports@{domain}", ReportSamples.Dmarc(domain: domain));
+        Assert.Contains("too early", await AdviceAsync(domain), StringComparison.Ordinal);
+        await SendReportAsync(far, $"mail-reports@{domain}", ReportSamples.Dmarc(domain: domain, begins: 1));
+
+        Assert.Contains("were dropped", await AdviceAsync(domain), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_postmaster_gets_the_mail_for_abuse_and_what_is_no_report()
+    {
+        var (domain, far) = (await node.AddTenantAsync(), node.AddSendingDomain());
+        await node.OkAsync($"user passwd postmaster@{domain} --password", ManagedNode.Password);
+
+        await SendReportAsync(far, $"mail-reports@{domain}", ReportSamples.Dmarc(domain: domain));
+        await node.SendAsync($"x@{far}", $"Abuse@{domain}", $"From: x@{far}\nSubject: 1\n\ncode");
+        await node.SendAsync($"x@{far}", $"mail-reports@{domain}", $"From: x@{far}\nSubject: 2\n\ncode");
+        await node.SendAsync($"ann@{domain}", $"mail-reports@{domain}", "Subject: 3\n\ntest", $"ann@{domain}");
+
+        Assert.Equal(["1", "2", "3"], (await node.ReadAsync($"postmaster@{domain}", "INBOX")).Select(m => m.Subject));
+        Assert.Contains("too early", await AdviceAsync(domain), StringComparison.Ordinal);
+        var steps = await node.Service<TraceSearch>().ListAsync(new() { Address = $"r@{far}" }, 9, Cancelled);
+        Assert.Equal(DeliveryOutcome.Delivered, Assert.Single(DeliveryOutcomes.Of(steps)).Outcome);
+    }
+
+    /// <summary>Each word is one report. Its letters are the recipients that it names, of whom a to c exist.</summary>
+    [Theory]
+    [InlineData(false, "a A b", 2)]
+    [InlineData(false, "1 2 x ab", 1)]
+    [InlineData(true, "1 1 2", 2)]
+    [InlineData(true, "a 1 x y z b", 3)]
+    public async Task Complaints_count_once_per_recipient_against_the_renamed_sender(
+        bool isTrusted, string reports, int expected)
+    {
+        var domain = await node.AddTenantAsync();
+        var ann = (await node.Running.Node.Store.Directory.FindAccountAsync("ann", domain, Cancelled))!;
+        var (body, trace) = (node.Running.Node.Store.Bodies.NextId(), node.Service<MailTrace>());
+        var intake = ActivatorUtilities.CreateInstance<ComplaintIntake>(
+            node.Running.Node.Services, new ReportOptions { ComplaintSigners = isTrusted ? ["r.test"] : [] });
+        await node.OkAsync($"user rename ann@{domain} lee@{domain} --no-alias");
+        await node.OkAsync($"user add ann@{domain}");
+        trace.Add(MessageIdEntry.Of(body, domain, MailOrigin.Generated(OriginKind.User, ann.Tenant, ann.Id)));
+        foreach (var to in "abc")
+        {
+            trace.Add(new(default, TraceKind.Sent, body, Recipient: $"{to}@r.test", User: ann.Address));
+        }
+
+        foreach (var word in reports.Split(' '))
+        {
+            var fields = string.Concat(word.Where(char.IsLetter).Select(to => $"\nOriginal-Rcpt-To: <{to}@r.test>"));
+            var text = $"Message-ID: <{word}@r.test>\n"
+                + ReportSamples.Complaint("f@r.test", $"Message-ID: <{domain}>", $"\nFeedback-Type: abuse{fields}");
+            var read = await ReportMessage.ReadAsync(null!, Encoding.ASCII.GetBytes(text.ReplaceLineEndings("\r\n")));
+            Assert.Null(await intake.FileAsync(read.Complaint!, "r.test", Cancelled));
+        }
+
+        var counted = (await node.JsonAsync($"complaint list --tenant {domain}")).EnumerateArray().Single();
+        Assert.Equal($"lee@{domain} {expected}", $"{counted.GetProperty("user")} {counted.GetProperty("total")}");
+        await node.Service<ComplaintStore>().ExpireAsync(DateTimeOffset.MaxValue, Cancelled);
+        Assert.Equal(0, (await node.JsonAsync($"complaint list --tenant {domain}")).GetArrayLength());
+    }
+
+    [Fact]
+    public async Task A_sender_without_an_id_in_the_trace_is_followed_through_renames_and_removals()
+    {
+        var (sent, domain) = (TimeProvider.System.GetUtcNow(), await node.AddTenantAsync());
+        var (renamed, store) = ($"new-{domain}", node.Service<ComplaintStore>());
+        await node.OkAsync($"domain rename {domain} {renamed}");
+        await node.OkAsync($"user rename ann@{renamed} lee@{renamed} --no-alias");
+        await node.OkAsync($"user remove bob@{renamed}");
+        await node.OkAsync($"user add ann@{renamed}");
+        await node.OkAsync($"user add bob@{renamed}");
+
+        Assert.Equal($"lee@{renamed}", await FindAsync("ann"));
+        Assert.Equal($"postmaster@{renamed}", await FindAsync("postmaster"));
+        Assert.Null(await FindAsync("bob"));
+        await node.SqlAsync(
+            "UPDATE audit SET action = 'directory.rename', target = '', changes = $2 "
+            + "WHERE action = 'user.rename' AND target = $1 RETURNING ''",
+            $"ann@{renamed}", $$"""[{"field":"detail","old":null,"new":"was ann@{{renamed}}"}]""");
+        Assert.Equal($"lee@{renamed}", await FindAsync("ann"));
+
+        async Task<string?> FindAsync(string name) =>
+            (await store.FindSenderAsync(null, $"{name}@{domain}", sent, Cancelled))?.Address;
+    }
+
     private static string Unpack(MimeMessage message)
     {
         using var file =
@@ -208,6 +359,15 @@ public abstract class ReportSuite(FeedbackNode node)
 
         return messages;
     }
+
+    private async Task SendReportAsync(string from, string to, string text)
+    {
+        using var report = ReportSamples.Message(ReportSamples.Gzip(text), $"r@{from}");
+        await node.SendAsync($"r@{from}", to, report);
+    }
+
+    private async Task<string> AdviceAsync(string domain) =>
+        (await node.JsonAsync($"domain reports {domain} --days 20000")).GetProperty("advice").GetString()!;
 
     private async Task AssertValidAsync(string report)
     {

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using MailCluster.Actors.Collections;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Certificates;
@@ -51,7 +52,7 @@ public abstract class WebhookSuite(FeedbackNode node)
         await node.OkAsync($"user add cy@{other}");
         await node.OkAsync($"user add cy@{domain}");
         var added = await own.NextAsync();
-        await node.SendAsync(ann, "x@nowhere.test", $"From: {ann}\n\nsecret text", login: ann);
+        await node.SendAsync(ann, "x@nowhere.test", $"From: {ann}\nMessage-ID: <1@a>\n\nsecret text", login: ann);
         var bounced = await own.NextAsync();
         await node.SendAsync(ann, "y@nowhere.test", $"From: {ann}\n\nsecret text", login: ann);
         var held = await own.NextAsync();
@@ -63,6 +64,7 @@ public abstract class WebhookSuite(FeedbackNode node)
 
         Assert.Equal(("account.changed", "user.add", $"cy@{domain}"), (added.Type, added["action"], added["target"]));
         Assert.Equal(("mail.bounced", "x@nowhere.test", ann), (bounced.Type, bounced["recipient"], bounced["user"]));
+        Assert.Equal(("<1@a>", "limit"), (bounced["messageId"], held["reason"]));
         Assert.Equal(("mail.held", "1"), (held.Type, held["recipients"]));
         Assert.Equal(("quota.reached", $"bob@{domain}", "102400"), (full.Type, full["user"], full["limitOctets"]));
         Assert.All([added, bounced, held, full], one =>
@@ -206,6 +208,65 @@ public abstract class WebhookSuite(FeedbackNode node)
         await node.RefusedAsync("port 80", $"webhook add http://{Allowed}:25/ --tenant {domain}");
         await node.RefusedAsync("http or https", $"webhook add file:///etc/passwd --tenant {domain}");
         await node.RefusedAsync("mail.bounced", $"webhook add {redirecting.Url} --events bounce --tenant {domain}");
+    }
+
+    [Fact]
+    public async Task Events_have_both_names_of_a_rename_and_every_user_that_an_import_adds()
+    {
+        var (domain, file) = (await node.AddTenantAsync(), node.NewPath() + ".csv");
+        string[] users = [.. Enumerable.Range(0, 501).Select(number => $"u{number}@{domain}")];
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        await File.WriteAllLinesAsync(
+            file, ["address,password", .. users.Select(user => $"{user},")], TestContext.Current.CancellationToken);
+        await using var receiver = await EventReceiver.StartAsync(Allowed);
+        await AddAsync($"{receiver.Url} --tenant {domain}");
+
+        await node.OkAsync($"user rename ann@{domain} lee@{domain}");
+        Assert.Contains($"address ann@{domain} lee@{domain}", await ChangesAsync());
+        await node.OkAsync($"user passwd bob@{domain} --password", "another long password");
+        Assert.Empty(await ChangesAsync());
+        await node.OkAsync($"import users {file} --tenant {domain}");
+        string[] imported = [.. await ChangesAsync(), .. await ChangesAsync()];
+        Assert.Equal(users.Select(user => $"user  {user}").Order(), imported.Order());
+
+        async Task<IEnumerable<string>> ChangesAsync() => JsonElement.Parse((await receiver.NextAsync())["changes"])
+            .EnumerateArray().Select(change => string.Join(' ', change.EnumerateObject().Select(one => one.Value)));
+    }
+
+    [Theory]
+    [InlineData(500)]
+    [InlineData(503)]
+    [InlineData(0)]
+    public async Task Events_that_fail_or_get_no_answer_do_not_keep_a_later_one_waiting(int status)
+    {
+        var domain = await node.AddTenantAsync();
+        await using var receiver = await EventReceiver.StartAsync(Allowed);
+        var ended = new TaskCompletionSource<int>();
+        receiver.Answer = _ => status == 0 ? ended.Task : Task.FromResult(status);
+        var (id, _) = await AddAsync($"{receiver.Url} --tenant {domain}");
+        await node.SqlAsync(
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20) INSERT INTO webhook_event "
+            + $"(webhook, tenant, type, data, created) SELECT id, tenant, 'mail.bounced', '{{}}', created "
+            + $"FROM n, webhook WHERE id = {id}");
+
+        await node.OkAsync($"user add cy@{domain}");
+
+        await FeedbackNode.UntilAsync(async () => (await receiver.NextAsync()).Type == "account.changed");
+        Assert.Equal(["0"], await node.SqlAsync($"SELECT CAST(pauses AS text) FROM webhook WHERE id = {id}"));
+        await node.OkAsync($"webhook remove {id}");
+        ended.SetResult(200);
+    }
+
+    [Fact]
+    public async Task A_server_that_cannot_be_reached_pauses_the_webhook()
+    {
+        var domain = await node.AddTenantAsync();
+        var (id, _) = await AddAsync($"http://{Allowed}:{Testing.FreePort.Reserve()}/ --tenant {domain}");
+
+        await node.OkAsync($"webhook test {id}");
+
+        await UntilShownAsync(id, "Could not connect");
+        Assert.Equal(["1"], await node.SqlAsync($"SELECT CAST(pauses AS text) FROM webhook WHERE id = {id}"));
     }
 
     protected static async Task<int> NeverAsync(CancellationToken aborted) =>

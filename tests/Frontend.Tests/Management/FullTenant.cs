@@ -201,6 +201,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
                 + $"given_name = 'Änn', family_name = 'Lee' WHERE folded = 'ann' AND {OfTenant}",
             $"UPDATE administrator SET provider_subject = 'https://id.far.test oid=2' WHERE {OfTenant}",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
+            $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE domain SET was_claimed = 1 WHERE name = $1",
             "INSERT INTO domain_claim (tenant, ascii_name, name, proof, created) "
                 + "SELECT id, 'next' || id || '.test', 'next' || id || '.test', 'proof', 1 FROM tenant WHERE name = $1",

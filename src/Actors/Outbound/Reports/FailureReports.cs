@@ -122,6 +122,7 @@ internal sealed class FailureReports(
     private async ValueTask<PlannedWrites> ReturnAsync(List<ReportedCopy> failed)
     {
         var report = await reports.DraftAsync(ReportedAction.Failed, failed);
+        var events = await reports.EventsAsync(EventKinds.MailBounced, failed);
         var kept = Unbounced is null ? [] : await Unbounced.KeepAsync(failed, report);
         return new(
             [
@@ -129,7 +130,7 @@ internal sealed class FailureReports(
                 .. failed.Select(static copy => new StoreOperation.TakeSpooled(copy.Row.Id)),
                 .. failed.Where(static copy => copy.Row.Remote!.IsFeedback).Select(copy =>
                     new StoreOperation.RecordReportRefusal(copy.Row.Envelope.Recipient, time.GetUtcNow())),
-                .. WebhookEvent.Of(EventKinds.MailBounced, failed, time.GetUtcNow()),
+                .. events,
             ],
             () =>
             {

@@ -1,13 +1,16 @@
 using System.Globalization;
+using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;
@@ -22,6 +25,9 @@ public sealed class SenderReports(
     RecipientRoutes routes, IBodyStore bodies, ISpoolStore spool, string hostName, OutboundOptions options,
     OutboundMetrics metrics, TimeProvider time, ILoggerFactory log)
 {
+    /// <summary>Is in the Received field that "mailcluster sendmail" adds.</summary>
+    internal const string SendmailMark = "(MailCluster sendmail,";
+
     /// <summary>
     /// The maximum number of bytes returned from a message, so that the DSN fits in the head of a body.
     /// </summary>
@@ -42,6 +48,14 @@ public sealed class SenderReports(
         var report = await DraftAsync(action, copies);
         Count(action, report);
         return report;
+    }
+
+    /// <summary>Returns the webhook events for remote copies of one message.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<IEnumerable<StoreOperation>> EventsAsync(EventKinds kind, List<ReportedCopy> copies)
+    {
+        var head = copies is [] ? default : (await MessageAsync(copies[0].Row, ReturnedOctetsMax)).Octets;
+        return WebhookEvent.Of(kind, copies, MessageIdText.FromMessage(head.Span), time.GetUtcNow());
     }
 
     internal void Count(ReportedAction action, SpoolPlan report)
@@ -93,6 +107,11 @@ public sealed class SenderReports(
         {
             // Mail that expires during a suspension, or was sent as a closed group, must not vanish without a bounce.
             verdict = await routes.MailboxOfAsync(user, CancellationToken.None);
+        }
+
+        if (action == ReportedAction.Failed && first.Envelope.Origin is { Kind: OriginKind.Host })
+        {
+            verdict = await ForLocalProgramAsync(first, verdict);
         }
 
         if (verdict is not RecipientVerdict.Local to)
@@ -164,6 +183,24 @@ public sealed class SenderReports(
             with { Persons = persons.Present };
         return mail.Octets.Length > BodyLayout.HeadOctetsMax
             ? SpoolPlan.None : MailOf(mail, body, to, now, origin, user: user.Address);
+    }
+
+    /// <summary>
+    /// The postmaster gets the bounces of programs that call sendmail as a user without a mailbox, such as www-data, or
+    /// under the bare name of their machine.
+    /// </summary>
+    private async ValueTask<RecipientVerdict> ForLocalProgramAsync(SpoolRow row, RecipientVerdict sender)
+    {
+        var isBare = sender is RecipientVerdict.Local { Elsewhere: [var far] } && !far.Queue.Domain.Contains('.');
+        if ((sender is RecipientVerdict.Local && !isBare) || (await MessageAsync(row, ReturnedOctetsMin)).Octets.Span
+            .IndexOf(Encoding.ASCII.GetBytes(SendmailMark)) < 0)
+        {
+            return sender;
+        }
+
+        return await routes.Directory.ResolveAsync(
+            AddressName.Postmaster, isBare ? null : RecipientRoutes.PathOf(row.Envelope.Sender)?.Domain,
+            ProvedSender.Nobody, CancellationToken.None);
     }
 
     /// <summary>A DSN counts against the user or tenant that has received, forwarded or sent the copy.</summary>

@@ -37,7 +37,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
 
     /// <summary>Traces the recipients that a filter rejected or removed from an accepted message.</summary>
     /// <param name="accepted">The envelope after the filters, or null if they discarded the message.</param>
-    public void Note(SmtpTransaction? accepted, BodyId message)
+    public void Note(SmtpTransaction? accepted, BodyId message, bool isReport)
     {
         if (Transaction is not { } received || ReferenceEquals(received, accepted))
         {
@@ -57,7 +57,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
                 default, TraceKind.Removed, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
                 Sender: TraceHeaders.AddressOf(received.From), Recipient: TraceHeaders.AddressOf(gone.Path),
                 User: session.User?.Address ?? "",
-                Reason: ReportInspector.IsReportAddress(gone) ? "read as a report"
+                Reason: isReport && ReportInspector.IsReportAddress(gone) ? DeliveryOutcomes.Report
                     : accepted is null ? "discarded by a milter" : "removed from the recipients by a milter"));
         }
     }

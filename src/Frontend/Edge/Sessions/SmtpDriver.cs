@@ -299,7 +299,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         if (isAccepted)
         {
             Messages += outcome.Envelope is null ? 0 : 1;
-            _refusals.Note(outcome.Envelope, body.Body);
+            _refusals.Note(outcome.Envelope, body.Body, outcome.Inspected is { Findings.IsReadAsReport: true });
         }
 
         if (!isAccepted || outcome.Envelope is null)

@@ -3,7 +3,9 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Feedback;
-using MailCluster.Shared;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
+using MailCluster.Storage.References;
 
 namespace MailCluster.Storage.Stores.Feedback;
 
@@ -18,11 +20,24 @@ internal sealed record DmarcSum(string Key, long Messages, long Passed);
 /// <param name="Name">The domain that SPF or DKIM has proved, or empty.</param>
 internal sealed record SourceSum(string Source, string Name, long Messages, long Passed, long PassedByDkim);
 
+/// <summary>The messages of one source that have failed on one day, according to proved reporters.</summary>
+/// <param name="Name">The domain that SPF or DKIM has proved, or empty.</param>
+/// <param name="Subdomain">The name that the reports are about, or empty for the domain itself.</param>
+internal sealed record FailureSum(string Source, string Name, string Subdomain, string Day, long Messages);
+
 /// <summary>The totals of one domain's reports for a period.</summary>
 /// <param name="Signers">Unproved reports are under the empty key.</param>
+/// <param name="ProvedDays">The days with proved reports about the domain itself.</param>
 internal sealed record ReportSums(
     ImmutableArray<DmarcSum> Days, ImmutableArray<DmarcSum> Signers, long ProvedDays, ImmutableArray<SourceSum> Sources,
-    ImmutableArray<ReportRow> Tls, ImmutableArray<StoredReport> Newest);
+    ImmutableArray<ReportRow> Tls, ImmutableArray<StoredReport> Newest)
+{
+    /// <summary>The largest first, and at most <see cref="ReportStore.FailuresMax"/>.</summary>
+    public ImmutableArray<FailureSum> Failures { get; init; } = [];
+
+    /// <summary>Some of the proved senders whose DMARC reports were dropped, or read only in part.</summary>
+    public ImmutableArray<string> LostSigners { get; init; } = [];
+}
 
 /// <summary>
 /// Stores the DMARC and TLS reports about hosted domains. Anybody can send one, so each sender has limits of its own,
@@ -31,8 +46,9 @@ internal sealed record ReportSums(
 internal sealed class ReportStore(ISqlEngine engine)
 {
     public const int SourcesMax = 500;
+    public const int FailuresMax = 20_000;
 
-    /// <summary>The limits of a domain in 24 hours. One sender can use a fifth of each.</summary>
+    /// <summary>The limits of a domain in 24 hours. One sender can use a fifth. Notes are counted apart.</summary>
     private const int ReportsPerDayMax = 1000;
 
     private const int RowsPerDayMax = 5000;
@@ -43,15 +59,28 @@ internal sealed class ReportStore(ISqlEngine engine)
         "SELECT count(*), CAST(coalesce(sum(row_count), 0) AS bigint), "
         + "CAST(coalesce(sum(CASE WHEN '.' || signer LIKE $3 THEN 1 END), 0) AS bigint), "
         + "CAST(coalesce(sum(CASE WHEN '.' || signer LIKE $3 THEN row_count END), 0) AS bigint) "
-        + "FROM received_report WHERE domain = $1 AND received > $2";
+        + "FROM received_report WHERE domain = $1 AND received > $2 AND kind = ANY ($4)";
 
     private const string Add =
-        "INSERT INTO received_report (domain, id, kind, received, begins, reporter, signer, row_count, problem) "
-        + "SELECT id, $2, $3, $4, $5, $6, $7, $8, $9 FROM domain WHERE id = $1 ON CONFLICT DO NOTHING";
+        "INSERT INTO received_report (domain, id, kind, received, begins, reporter, signer, row_count, problem, "
+        + "hosted_name, subdomain, is_lost) SELECT id, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 FROM domain "
+        + "WHERE id = $1 ON CONFLICT DO NOTHING";
 
-    private const string Rows =
-        " FROM received_report p JOIN report_row r ON r.domain = p.domain AND r.report = p.id "
-        + "WHERE p.domain = $1 AND p.begins >= $2 AND p.kind = ";
+    /// <summary>
+    /// Reports belong to the name $2, under any of the domains $1 that have had it. Those that 0.7.0 has stored have no
+    /// name, and count if they arrived for the domain $3 after its last rename $4.
+    /// </summary>
+    private const string OfName = "WHERE p.domain = ANY ($1) "
+        + "AND (p.hosted_name = $2 OR (p.hosted_name = '' AND p.domain = $3 AND p.received >= $4)) ";
+
+    private const string Rows = " FROM received_report p JOIN report_row r ON r.domain = p.domain AND r.report = p.id "
+        + OfName + "AND p.begins >= $5 AND p.kind = ";
+
+    /// <summary>In the notes of 0.7.0, only the text shows a loss.</summary>
+    private const string Lost = "SELECT DISTINCT signer FROM received_report p " + OfName
+        + "AND begins >= $5 AND signer <> '' AND (is_lost = 1 OR (kind = 1 AND problem <> '') OR (kind = 0 "
+        + "AND hosted_name = '' AND (problem LIKE 'The report %' OR problem LIKE '%unpacked%' "
+        + "OR problem = 'The message is too large.'))) ORDER BY 1 LIMIT 5";
 
     private const string Sums =
         ", CAST(sum(total) AS bigint), CAST(sum(CASE WHEN result = 'fail' THEN 0 ELSE total END) AS bigint)";
@@ -65,29 +94,45 @@ internal sealed class ReportStore(ISqlEngine engine)
 
     /// <returns>False if the report is a repeat or above the limits.</returns>
     public Task<bool> AddAsync(
-        DomainId domain, ReceivedReport report, string signer, DateTimeOffset now, CancellationToken cancellationToken)
+        DomainRecord domain, ReceivedReport report, string signer, DateTimeOffset now, CancellationToken stop)
     {
         var begins = Math.Min(report.Begins.ToUnixTimeMilliseconds(), now.ToUnixTimeMilliseconds());
         var period = FormattableString.Invariant($"{report.Kind} {report.Begins:s}");
-        var id = HashOf(period, signer, report.Reporter, report.Id);
+        var (name, about) = (DomainName.ToAscii(domain.Name), DomainName.ToAscii(report.Domain.TrimEnd('.')));
+        var subdomain = about == name ? "" : about;
+        var (id, time) = (HashOf(period + subdomain, signer, report.Reporter, report.Id), now.ToUnixTimeMilliseconds());
+        long[] kinds = report.Kind == ReportKind.Unreadable ? [0] : [1, 2];
         var merged = Merge(report.Rows);
         return engine.WriteAsync(
             async session =>
             {
                 var room = (await session.ListAsync(
-                    Room, RoomOf, domain.Value, now.AddDays(-1).ToUnixTimeMilliseconds(), RelativesOf(signer))
+                    Room, RoomOf, domain.Id.Value, now.AddDays(-1).ToUnixTimeMilliseconds(), RelativesOf(signer), kinds)
                     .ConfigureAwait(false))[0];
+                if (room.Reports <= 0 && signer.Length > 0 && (report.IsLost || report.Kind == ReportKind.Dmarc)
+                    && await session.NumberAsync(
+                        "SELECT id FROM received_report WHERE domain = $1 AND id = $2", domain.Id.Value, id)
+                        .ConfigureAwait(false) is null)
+                {
+                    // One note a day is enough to withhold the advice.
+                    await session.RunAsync(
+                        Add, domain.Id.Value, HashOf(FormattableString.Invariant($"{name} {now.UtcDateTime:d}")), 0L,
+                        time, time, report.Reporter, signer, 0L, "Reports above the daily limit were dropped.", name,
+                        "", 1L).ConfigureAwait(false);
+                }
+
                 var rows = Shorten(merged, room.Rows);
                 if (room.Reports <= 0 || await session.RunAsync(
-                    Add, domain.Value, id, (long)report.Kind, now.ToUnixTimeMilliseconds(), begins, report.Reporter,
-                    signer, (long)rows.Length, report.Problem).ConfigureAwait(false) == 0)
+                    Add, domain.Id.Value, id, (long)report.Kind, time, begins, report.Reporter, signer,
+                    (long)rows.Length, report.Problem, name, subdomain, report.IsLost ? 1L : 0L)
+                    .ConfigureAwait(false) == 0)
                 {
                     return false;
                 }
 
                 await session.InsertAsync("report_row",
                 [
-                    new("domain", Array.ConvertAll(rows, _ => domain.Value)),
+                    new("domain", Array.ConvertAll(rows, _ => domain.Id.Value)),
                     new("report", Array.ConvertAll(rows, _ => id)),
                     new("number", rows.Select(static (_, number) => (long)number).ToArray()),
                     new("source", Array.ConvertAll(rows, static row => row.Source)),
@@ -97,39 +142,53 @@ internal sealed class ReportStore(ISqlEngine engine)
                 ]).ConfigureAwait(false);
                 return true;
             },
-            cancellationToken);
+            stop);
     }
 
-    public ValueTask<ReportSums> SumAsync(DomainId domain, DateTimeOffset since, CancellationToken cancellationToken) =>
+    public ValueTask<ReportSums> SumAsync(DomainRecord domain, DateTimeOffset since, CancellationToken stop) =>
         engine.ReadAsync(
             async session =>
             {
-                object[] values = [domain.Value, since.ToUnixTimeMilliseconds()];
+                var name = DomainName.ToAscii(domain.Name);
+                var former = await FormerNames.ListAsync(session, domain.Tenant).ConfigureAwait(false);
+                long[] ids = [domain.Id.Value, .. from one in former where one.Name == name select one.Domain.Value];
+                var renamed = former.FirstOrDefault(one => one.Domain == domain.Id)?.Ended.ToUnixTimeMilliseconds();
+                object[] values = [ids, name, domain.Id.Value, renamed ?? 0, since.ToUnixTimeMilliseconds()];
                 return new ReportSums(
                     await session.ListAsync($"SELECT {Day}{Sums}{Rows}1 GROUP BY 1", SumOf, values)
                         .ConfigureAwait(false),
                     await session.ListAsync($"SELECT signer{Sums}{Rows}1 GROUP BY 1", SumOf, values)
                         .ConfigureAwait(false),
-                    await session.NumberAsync($"SELECT count(DISTINCT {Day}){Rows}1 AND signer <> ''", values)
+                    await session.NumberAsync(
+                        $"SELECT count(DISTINCT {Day}){Rows}1 AND signer <> '' AND subdomain = ''", values)
                         .ConfigureAwait(false) ?? 0,
                     await session.ListAsync(
-                        $"SELECT source, name{Sums}{ByDkim}{Rows}1 GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT $3",
+                        $"SELECT source, name{Sums}{ByDkim}{Rows}1 GROUP BY 1, 2 ORDER BY 3 DESC, 1, 2 LIMIT $6",
                         static row =>
                             new SourceSum(row.Text(0), row.Text(1), row.Number(2), row.Number(3), row.Number(4)),
                         [.. values, (long)SourcesMax]).ConfigureAwait(false),
                     await session.ListAsync(
                         $"SELECT source, name, result, CAST(sum(total) AS bigint){Rows}2 GROUP BY 1, 2, 3 "
-                        + "ORDER BY 4 DESC, 1, 2, 3 LIMIT $3",
+                        + "ORDER BY 4 DESC, 1, 2, 3 LIMIT $6",
                         static row => new ReportRow(row.Text(0), row.Text(1), row.Text(2), row.Number(3)),
                         [.. values, (long)SourcesMax]).ConfigureAwait(false),
                     await session.ListAsync(
-                        "SELECT kind, received, begins, reporter, signer, problem FROM received_report "
-                        + "WHERE domain = $1 ORDER BY received DESC LIMIT $2",
+                        "SELECT kind, received, begins, reporter, signer, problem FROM received_report p "
+                        + OfName + "ORDER BY received DESC LIMIT $5",
                         static row => new StoredReport(
                             (ReportKind)row.Number(0), row.Time(1), row.Time(2), row.Text(3), row.Text(4), row.Text(5)),
-                        domain.Value, (long)NewestMax).ConfigureAwait(false));
+                        [.. values[..4], (long)NewestMax]).ConfigureAwait(false))
+                {
+                    Failures = await session.ListAsync(
+                        $"SELECT source, name, subdomain, {Day}, CAST(sum(total) AS bigint){Rows}1 AND signer <> '' "
+                        + "AND result = 'fail' GROUP BY 1, 2, 3, 4 ORDER BY 5 DESC, 1 LIMIT $6",
+                        static row => new FailureSum(row.Text(0), row.Text(1), row.Text(2), row.Text(3), row.Number(4)),
+                        [.. values, (long)FailuresMax]).ConfigureAwait(false),
+                    LostSigners =
+                        await session.ListAsync(Lost, static row => row.Text(0), values).ConfigureAwait(false),
+                };
             },
-            cancellationToken);
+            stop);
 
     /// <summary>Deletes some of the reports that arrived before a time.</summary>
     /// <returns>True if there may be more.</returns>
@@ -169,10 +228,11 @@ internal sealed class ReportStore(ISqlEngine engine)
     [
         .. rows.GroupBy(static row => row with { Total = 0 })
             .Select(static same => same.Key with { Total = same.Sum(static row => row.Total) })
-            .Where(static row => row.Total > 0).OrderByDescending(static row => row.Total),
+            .Where(static row => row.Total > 0).OrderBy(static row => row.Outcome != ReportRow.Fail)
+            .ThenByDescending(static row => row.Total),
     ];
 
-    /// <summary>Keeps the largest rows, and sums up the others without a source, so the totals stay right.</summary>
+    /// <summary>Keeps the failures and the largest rows, and sums up the others without a source.</summary>
     private static ReportRow[] Shorten(ReportRow[] rows, int room) => rows.Length <= room ? rows :
     [
         .. rows[..room],

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Webhooks;
 
 namespace MailCluster.Storage.Stores.Webhooks;
@@ -61,9 +63,20 @@ internal static class WebhookQueue
             Columns + "SELECT id, tenant, $2, '{}', $3, (SELECT name FROM tenant t WHERE t.id = w.tenant) "
             + "FROM webhook w WHERE id = $1", webhook, TestType, now.ToUnixTimeMilliseconds());
 
+    /// <summary>Lists new events before repeats, and otherwise the oldest first.</summary>
+    /// <param name="slowTypes">
+    /// The types of the events that wait for an answer. Their neighbours in the queue are likely to be slow too, so
+    /// other types and newer events come first.
+    /// </param>
     public static ValueTask<ImmutableArray<QueuedEvent>> ListDueAsync(
-        ISqlSession session, long webhook, DateTimeOffset now, int limit) => session.ListAsync(
-        Rows + "AND due <= $2 ORDER BY due, id LIMIT $3", Read, webhook, now.ToUnixTimeMilliseconds(), (long)limit);
+        ISqlSession session, long webhook, DateTimeOffset now, int limit, long[] taken, string[] slowTypes)
+    {
+        object[] values = [webhook, now.ToUnixTimeMilliseconds(), (long)limit];
+        return slowTypes is [] ? session.ListAsync(Rows + "AND due <= $2 ORDER BY due, id LIMIT $3", Read, values)
+            : session.ListAsync(
+                Rows + "AND due <= $2 AND NOT (id = ANY ($4)) ORDER BY type = ANY ($5), due, id DESC LIMIT $3", Read,
+                [.. values, taken, slowTypes]);
+    }
 
     public static ValueTask<ImmutableArray<QueuedEvent>> ListNewestAsync(ISqlSession session, long webhook) =>
         session.ListAsync(Rows + "ORDER BY id DESC LIMIT $2", Read, webhook, (long)ShownMax);
@@ -89,8 +102,13 @@ internal static class WebhookQueue
                 expired.ToUnixTimeMilliseconds()).ConfigureAwait(false);
     }
 
-    private static JsonValue? JsonOf(object? value) =>
-        value is long number ? JsonValue.Create(number) : JsonValue.Create(SpoolText.Storable((string?)value));
+    private static JsonNode? JsonOf(object? value) => value switch
+    {
+        long number => number,
+        AuditChange[] changes =>
+            JsonSerializer.SerializeToNode(changes, AuditChangeJson.Default.IReadOnlyListAuditChange),
+        _ => SpoolText.Storable((string?)value),
+    };
 
     private static QueuedEvent Read(ISqlRow row) => new(
         row.Number(0), row.Text(1), row.IsNull(2) ? null : row.Text(2), row.Text(3), row.Time(4),

@@ -8,13 +8,14 @@ namespace MailCluster.Storage.Stores.Webhooks;
 /// <param name="Tenant">Null for a webhook of the host.</param>
 /// <param name="Problem">Why the server has turned the webhook off, or empty.</param>
 /// <param name="Failures">The number of failed attempts since the last success.</param>
+/// <param name="Pauses">How often in a row the server was unreachable or has asked for a pause.</param>
 internal sealed record Webhook(
     long Id, TenantId? Tenant, string? TenantName, string Url, EventKinds Events, DateTimeOffset Created,
-    bool IsEnabled, string Problem, int Failures);
+    bool IsEnabled, string Problem, int Failures, int Pauses = 0);
 
 /// <summary>The state of a webhook after a round of delivery attempts.</summary>
 /// <param name="Problem">Not null if the webhook is to be turned off.</param>
-internal sealed record WebhookTurn(DateTimeOffset Next, int Failures, string? Problem = null);
+internal sealed record WebhookTurn(DateTimeOffset Next, int Failures, int Pauses, string? Problem = null);
 
 /// <summary>Stores the webhooks. Their secrets are encrypted with the data key.</summary>
 internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
@@ -23,7 +24,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
     public const int PerOwnerMax = 10;
 
     private const string Rows =
-        "SELECT w.id, w.tenant, t.name, w.url, w.events, w.created, w.is_enabled, w.problem, w.failures "
+        "SELECT w.id, w.tenant, t.name, w.url, w.events, w.created, w.is_enabled, w.problem, w.failures, w.pauses "
         + "FROM webhook w LEFT JOIN tenant t ON t.id = w.tenant WHERE (w.tenant = 0 OR t.id IS NOT NULL) ";
 
     private const string Add =
@@ -122,9 +123,10 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
     public ValueTask<ImmutableArray<QueuedEvent>> ListNewestEventsAsync(long id, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => WebhookQueue.ListNewestAsync(session, id), cancellationToken);
 
+    /// <inheritdoc cref="WebhookQueue.ListDueAsync"/>
     public ValueTask<ImmutableArray<QueuedEvent>> ListDueEventsAsync(
-        long id, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => WebhookQueue.ListDueAsync(session, id, now, limit), cancellationToken);
+        long id, DateTimeOffset now, int limit, long[] taken, string[] slowTypes, CancellationToken stop) =>
+        engine.ReadAsync(session => WebhookQueue.ListDueAsync(session, id, now, limit, taken, slowTypes), stop);
 
     /// <summary>Records the attempts, and gives up the events that were created before a time.</summary>
     /// <returns>The number of events that were given up or dropped.</returns>
@@ -133,10 +135,12 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
         CancellationToken cancellationToken) => engine.WriteAsync(
         async session =>
         {
+            // A slow turn must not undo the pause or the problem that a later one has stored.
             await session.RunAsync(
-                "UPDATE webhook SET next_turn = $2, failures = $3, problem = $4, is_enabled = is_enabled * $5 "
+                "UPDATE webhook SET next_turn = CASE WHEN next_turn > $2 THEN next_turn ELSE $2 END, failures = $3, "
+                + "problem = CASE WHEN $4 = '' THEN problem ELSE $4 END, is_enabled = is_enabled * $5, pauses = $6 "
                 + "WHERE id = $1", id, turn.Next.ToUnixTimeMilliseconds(), (long)turn.Failures, turn.Problem ?? "",
-                turn.Problem is null ? 1L : 0L).ConfigureAwait(false);
+                turn.Problem is null ? 1L : 0L, (long)turn.Pauses).ConfigureAwait(false);
             foreach (var state in attempted)
             {
                 await WebhookQueue.SaveAsync(session, state).ConfigureAwait(false);
@@ -153,7 +157,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
             static row => new Webhook(
                 row.Number(0), row.Number(1) == 0 ? null : new TenantId(row.Number(1)),
                 row.IsNull(2) ? null : row.Text(2), row.Text(3), (EventKinds)row.Number(4), row.Time(5),
-                row.Number(6) != 0, row.Text(7), (int)row.Number(8)),
+                row.Number(6) != 0, row.Text(7), (int)row.Number(8), (int)row.Number(9)),
             values),
         cancellationToken);
 }
