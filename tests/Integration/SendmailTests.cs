@@ -113,7 +113,9 @@ public sealed class SendmailTests : IDisposable
         node.Admin("user", "add", "late@example.test", "--password", "a long password");
         Sendmail(0, "", "-q");
 
-        Assert.Single(node.Mailbox(1));
+        Assert.Collection(
+            node.Mailbox(1), copy => Assert.Contains("Subject: two", copy.Text, StringComparison.Ordinal),
+            bounce => Assert.Contains("rfc822;late@example.test", bounce.Text, StringComparison.Ordinal));
         Assert.Single(Maildrop.Read(node.Pop3, "late@example.test", "a long password"));
     }
 

@@ -105,6 +105,9 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
         settings["Outbound:Port"] = RemotePort.ToString(CultureInfo.InvariantCulture);
         settings["Reports:Read"] = settings["Reports:SendDmarc"] = settings["Reports:SendTls"] = "true";
         (settings["Reports:From"], settings["Reports:HoldAfterComplaints"]) = ("reports@host.test", "2");
+        (settings["Smtp:Bindings:2:Name"], settings["Smtp:Bindings:2:Role"]) = ("local", "Relay");
+        (settings["Smtp:Bindings:2:Endpoint"], settings["Smtp:Bindings:2:RelayFrom:0"]) = ("127.0.0.1:0", "127.0.0.1");
+        settings["Smtp:Bindings:2:TarpitInterval"] = "00:00:00";
         (settings["Webhooks:AllowedNetworks:0"], settings["Webhooks:Timeout"]) = ("127.0.0.2/32", "00:01:00");
     }
 }

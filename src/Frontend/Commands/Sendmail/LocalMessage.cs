@@ -14,17 +14,22 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
 
     public const int RecipientsMax = 1000;
 
+    /// <summary>What was wrong with the addresses that the program gave.</summary>
+    public IReadOnlyList<string> Warnings { get; private init; } = [];
+
     /// <summary>Completes the addresses and the header, and removes Bcc (RFC 6409 §8, RFC 5322 §3.6.3).</summary>
     /// <param name="text">The message with CRLF line ends.</param>
-    /// <exception cref="CommandException">An address is invalid, or there is no recipient.</exception>
+    /// <exception cref="CommandException">There is no recipient, or there are too many.</exception>
     public static LocalMessage Of(
         string? sender, IEnumerable<string> recipients, byte[] text, SendmailArguments arguments,
         SendmailSettings settings, DateTimeOffset now)
     {
         var (header, body) = Split(text);
         var user = Environment.UserName is { Length: > 0 } name ? name : "nobody";
-        sender = sender is "" or "<>" ? "" : Parse(sender ?? user, settings) is [var one] ? one.Address
-            : throw Invalid("The sender must be one address.");
+        var addresses = new LocalAddresses(settings);
+        var daemon = (Author: $"MAILER-DAEMON@{settings.Domain}", Envelope: "");
+        var given = sender is "" or "<>" ? daemon : addresses.FindSender(sender ?? user);
+        var (author, envelope) = given ?? addresses.FindSender(user) ?? daemon;
         var isResent =
             header.Any(static field => field.Id is HeaderId.ResentTo or HeaderId.ResentCc or HeaderId.ResentBcc);
         var named = header.Where(field => arguments.ReadsRecipients && (isResent
@@ -33,7 +38,7 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
         string[] all =
         [
             .. recipients.Concat(named.Select(static field => Encoding.UTF8.GetString(field.RawValue)))
-                .SelectMany(list => Resolve(list, settings)).Distinct(),
+                .SelectMany(addresses.Resolve).Distinct(),
         ];
         if (all.Length is 0 or > RecipientsMax)
         {
@@ -41,7 +46,7 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
                 : $"The limit is {RecipientsMax} recipients.");
         }
 
-        var author = sender.Length > 0 ? sender : $"MAILER-DAEMON@{settings.Domain}";
+        Qualify(header, addresses);
         Complete(header, new MailboxAddress(arguments.FullName?.ReplaceLineEndings(" "), author), settings, now);
         var content = new MemoryStream();
         foreach (var field in header)
@@ -53,38 +58,17 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
 
         content.Write("\r\n"u8);
         content.Write(text.AsSpan(body));
-        return new(sender, all, content.ToArray());
+        return new(envelope, all, content.ToArray())
+        {
+            Warnings =
+            [
+                .. given is null ? [$"The sender is not one valid address, so {author} is used."] : (string[])[],
+                .. from one in all where !LocalAddresses.IsValid(one) select $"\"{one}\" is not a valid address.",
+            ],
+        };
     }
-
-    /// <summary>Returns the addresses in a list of recipients, with local names replaced by their aliases.</summary>
-    /// <exception cref="CommandException">The list is invalid.</exception>
-    public static List<string> Resolve(string list, SendmailSettings settings) =>
-    [
-        .. Mailboxes(list).SelectMany(mailbox => mailbox.Domain is "" or "localhost"
-            && (settings.Aliases.GetValueOrDefault(mailbox.LocalPart)
-                ?? settings.Aliases.GetValueOrDefault("*")) is { } to
-            ? Parse(to, settings) : [Qualify(mailbox, settings)]).Select(static mailbox => mailbox.Address),
-    ];
 
     public static CommandException Invalid(string text) => new(InvalidExitCode, text);
-
-    private static List<MailboxAddress> Parse(string list, SendmailSettings settings) =>
-        [.. Mailboxes(list).Select(mailbox => Qualify(mailbox, settings))];
-
-    private static IEnumerable<MailboxAddress> Mailboxes(string list) => string.IsNullOrWhiteSpace(list) ? []
-        : InternetAddressList.TryParse(list, out var parsed)
-            && parsed.Mailboxes.All(static one => one.Address.Length > 0 && !one.Address.Any(char.IsControl))
-            ? parsed.Mailboxes : throw Invalid($"\"{list.Trim().ReplaceLineEndings(" ")}\" is not a valid address.");
-
-    private static MailboxAddress Qualify(MailboxAddress mailbox, SendmailSettings settings)
-    {
-        if (mailbox.Domain is "" or "localhost")
-        {
-            mailbox.Address = $"{mailbox.LocalPart}@{settings.Domain}";
-        }
-
-        return mailbox;
-    }
 
     /// <summary>
     /// The header ends at the first line that is not a field, because scripts often send only a body.
@@ -115,22 +99,26 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
         return (header, text.AsSpan(at).StartsWith("\r\n"u8) ? at + 2 : at);
     }
 
-    private static void Complete(List<Header> header, MailboxAddress author, SendmailSettings settings,
-        DateTimeOffset now)
+    private static void Qualify(List<Header> header, LocalAddresses addresses)
     {
-        header.RemoveAll(static field => field.Id is HeaderId.Bcc or HeaderId.ResentBcc or HeaderId.ReturnPath);
         for (var index = 0; index < header.Count; index++)
         {
             // Cron writes "From: root (Cron Daemon)" and "To: root".
             if (header[index].Id is HeaderId.From or HeaderId.To or HeaderId.Cc or HeaderId.ReplyTo or HeaderId.Sender
                 && InternetAddressList.TryParse(header[index].RawValue, out var list)
-                && list.Mailboxes.Any(static one => one is { Domain: "" or "localhost", LocalPart.Length: > 0 }))
+                && list.Mailboxes.Any(one => addresses.Qualify(one) != one.Address))
             {
-                var qualified = new InternetAddressList(list.Mailboxes.Select(one => Qualify(one, settings)));
+                var qualified = new InternetAddressList(
+                    list.Mailboxes.Select(one => new MailboxAddress(one.Name, addresses.Qualify(one))));
                 header[index] = new(header[index].Id, qualified.ToString(encode: false));
             }
         }
+    }
 
+    private static void Complete(List<Header> header, MailboxAddress author, SendmailSettings settings,
+        DateTimeOffset now)
+    {
+        header.RemoveAll(static field => field.Id is HeaderId.Bcc or HeaderId.ResentBcc or HeaderId.ReturnPath);
         (HeaderId Id, string Value)[] required =
         [
             (HeaderId.From, author.ToString(encode: false)), (HeaderId.Date, DateUtils.FormatDate(now)),

@@ -10,6 +10,7 @@ internal sealed partial class LocalSmtp(
     LocalInput input, TextWriter output, SendmailSettings settings, Action<string, List<string>, byte[]> submit)
 {
     private readonly List<string> _recipients = [];
+    private readonly LocalAddresses _addresses = new(settings);
     private string? _sender;
 
     public void Run()
@@ -62,8 +63,10 @@ internal sealed partial class LocalSmtp(
             case "MAIL":
                 _sender = path;
                 return "250 2.1.0 Ok";
+            case "RCPT" when !_addresses.Resolve(path!).Exists(LocalAddresses.IsValid):
+                return "554 5.6.0 The address is not valid";
             case "RCPT":
-                _recipients.AddRange(LocalMessage.Resolve(path!, settings));
+                _recipients.Add(path!);
                 return "250 2.1.5 Ok";
             case "DATA":
                 Receive();

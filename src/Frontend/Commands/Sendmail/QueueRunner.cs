@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Shared.Text;
 using MailKit;
 using MailKit.Net.Smtp;
@@ -12,6 +13,7 @@ namespace MailCluster.Frontend.Commands.Sendmail;
 
 /// <summary>
 /// Hands the queued messages of sendmail to a node by SMTP. A message stays until the node has accepted it.
+/// Recipients that it refuses are bounced, and kept for a retry by hand.
 /// </summary>
 internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, TextWriter log, TimeProvider time)
 {
@@ -22,6 +24,9 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
     private const int BatchSize = 100;
 
     private const string Accepted = "250";
+
+    /// <summary>Precedes a recipient in the key of the reply to its bounce. No recipient has this character.</summary>
+    private const string Bounced = "\a";
 
     /// <summary>How long a message that the node defers or refuses is kept.</summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(30);
@@ -113,8 +118,15 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         }
 
         var (replies, isRetry) = (queue.RepliesOf(path), Path.GetDirectoryName(path) == queue.Refused);
-        foreach (var batch in message.Recipients.Where(one => replies.GetValueOrDefault(one) is null or ['4', ..]
-            || (isRetry && replies[one] != Accepted)).ToList().Chunk(BatchSize))
+        foreach (var invalid in message.Recipients.Where(static one => !LocalAddresses.IsValid(one)))
+        {
+            replies[invalid] = "553 5.1.3 The address is not valid";
+        }
+
+        // One international address must not make the other copies depend on SMTPUTF8.
+        foreach (var batch in message.Recipients.Where(LocalAddresses.IsValid)
+            .Where(one => replies.GetValueOrDefault(one) is null or ['4', ..] || (isRetry && replies[one] != Accepted))
+            .ToLookup(static one => Ascii.IsValid(one)).SelectMany(static alike => alike.Chunk(BatchSize)))
         {
             await ConnectAsync(client, cancellationToken);
             foreach (var (recipient, reply) in await SendAsync(client, message, user, batch, cancellationToken))
@@ -136,13 +148,51 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
             return true;
         }
 
-        var directory = replies.Values.Any(static reply => reply is ['4', ..]) ? queue.Incoming : queue.Refused;
+        var isExpired = time.GetUtcNow().UtcDateTime - File.GetLastWriteTimeUtc(path) > Lifetime;
+        var failed = message.Recipients.Distinct().Where(one => replies.GetValueOrDefault(Bounced + one) != Accepted
+            && replies[one] != Accepted && (isExpired || replies[one] is not ['4', ..]))
+            .ToDictionary(static one => one, one => replies[one]);
+
+        // If the status cannot be written, this fails before a bounce is sent that would then be repeated.
+        queue.Save(path, replies);
+        var bounce = failed.Count == 0 ? null : await BounceAsync(
+            client, path, LocalBounce.CandidatesFor(path, message, failed, settings, time.GetUtcNow()), user,
+            cancellationToken);
+        if (bounce is not null)
+        {
+            failed.Keys.ToList().ForEach(one => replies[Bounced + one] = bounce);
+            queue.Save(path, replies);
+        }
+
+        var directory = bounce is ['4', ..] || message.Recipients.Any(one => replies[one] is ['4', ..])
+            ? queue.Incoming : queue.Refused;
         var target = Path.Combine(directory, Path.GetFileName(path));
         File.Move(path, target, overwrite: true);
         RemoveIfOld(target, Lifetime);
         return false;
 
         bool IsDelivered() => message.Recipients.All(one => replies.GetValueOrDefault(one) == Accepted);
+    }
+
+    /// <summary>Returns the reply to the accepted bounce, or else a deferral if there was one.</summary>
+    private async Task<string> BounceAsync(
+        Client client, string path, IEnumerable<LocalMessage> candidates, uint user, CancellationToken stop)
+    {
+        var result = "";
+        foreach (var bounce in candidates)
+        {
+            await ConnectAsync(client, stop);
+            var (to, reply) = (await SendAsync(client, bounce, user, [.. bounce.Recipients], stop)).Single();
+            Log($"{Path.GetFileName(path)}: bounce to=<{to}>: {reply}");
+            if (reply == Accepted)
+            {
+                return reply;
+            }
+
+            result = result is ['4', ..] ? result : OneLine(reply);
+        }
+
+        return result;
     }
 
     /// <summary>A file that cannot be used must not stop the others.</summary>
@@ -190,7 +240,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         client.Refusals.Clear();
         try
         {
-            var received = $"Received: by {settings.Domain} (MailCluster sendmail, from uid {user});\r\n"
+            var received = $"Received: by {settings.Domain} {SenderReports.SendmailMark} from uid {user});\r\n"
                 + $" {DateUtils.FormatDate(time.GetUtcNow())}\r\n";
             using var content = new MemoryStream([.. Encoding.UTF8.GetBytes(received), .. message.Content]);
             using var mime = await MimeMessage.LoadAsync(content, cancellationToken);

@@ -83,13 +83,23 @@ internal static class SendmailCommand
         void Submit(string? sender, List<string> recipients, byte[] text, SendmailArguments options)
         {
             var message = LocalMessage.Of(sender, recipients, text, options, settings, time.GetLocalNow());
+            var isDeliverable = message.Recipients.Any(LocalAddresses.IsValid);
             try
             {
-                queue.Add(message, time.GetUtcNow());
+                // Scripts that use -t seldom check the exit code, so their message is queued for its bounce.
+                if (isDeliverable || options.ReadsRecipients)
+                {
+                    queue.Add(message, time.GetUtcNow());
+                }
             }
             catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
             {
                 throw new CommandException(TryAgain, $"The message cannot be queued: {fault.Message}");
+            }
+
+            if (string.Join(' ', message.Warnings) is [_, ..] warning)
+            {
+                terminal.Error.WriteLine(isDeliverable ? $"{Name}: {warning}" : throw LocalMessage.Invalid(warning));
             }
         }
     }

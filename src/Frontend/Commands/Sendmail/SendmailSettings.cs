@@ -21,6 +21,9 @@ internal sealed class SendmailSettings
     /// <summary>The addresses that receive the mail of local names. The name "*" matches all others.</summary>
     public Dictionary<string, string> Aliases { get; set; } = [];
 
+    /// <summary>The domains whose addresses are local names. Null stands for the names of this machine.</summary>
+    public string[]? LocalDomains { get; set; }
+
     public int MaxMessageSize { get; set; } = 36 * 1024 * 1024;
 
     /// <exception cref="CommandException">The file is invalid.</exception>

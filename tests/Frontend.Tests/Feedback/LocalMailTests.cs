@@ -1,0 +1,76 @@
+using System.Text;
+using MailCluster.Frontend.Commands.Sendmail;
+using MailCluster.Frontend.Tests.Management;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Feedback;
+
+/// <summary>The addresses and bounces of sendmail.</summary>
+[Collection(nameof(SqliteFeedbackNode))]
+public sealed class LocalMailTests(SqliteFeedbackNode node)
+{
+    [Theory]
+    [InlineData("Root@BOX, root@localhost.localdomain", "ann@a.test|ann@a.test")]
+    [InlineData("backup@box", "ann@a.test")]
+    [InlineData("root@a.test, bob@a.test, root@b.test", "ann@a.test|bob@a.test|root@b.test")]
+    [InlineData("x@b.test; y@b.test;", "x@b.test|y@b.test")]
+    [InlineData("x@b.test; root", "x@b.test|ann@a.test")]
+    [InlineData("x@b.test y@b.test", "x@b.test|y@b.test")]
+    [InlineData("x@b..test, \"Lee; A, B\" <y@b.test>", "!x@b..test|y@b.test")]
+    [InlineData("y@b.test, x@, root", "y@b.test|!x@|ann@a.test")]
+    [InlineData("y@b.test, no address at all", "y@b.test|!no address at all")]
+    [InlineData("\"open <x@b.test>, y@b.test", "x@b.test|y@b.test")]
+    [InlineData("Lee, Ann <x@b.test>", "x@b.test")]
+    [InlineData("team: x@b.test, @;, y@b.test", "x@b.test|!@|y@b.test")]
+    [InlineData("undisclosed-recipients:;", "")]
+    public void Each_entry_of_a_list_is_resolved_or_marked_invalid(string list, string expected)
+    {
+        var addresses = new LocalAddresses(new()
+        {
+            Domain = "a.test", LocalDomains = ["box", "a.test"], Aliases = { ["root"] = "ann@a.test", ["*"] = "root" },
+        });
+
+        var found = addresses.Resolve(list).Select(one => LocalAddresses.IsValid(one) ? one : $"!{one}");
+
+        Assert.Equal(expected, string.Join('|', found));
+    }
+
+    [Fact]
+    public void The_machines_full_name_is_local_and_a_mail_domain_is_not() => Assert.Equal(
+        ["box", "box.a.test", "box.localdomain", "box.lan.test"],
+        LocalAddresses.NamesOf("box", "a.test", "box.test\n127.0.1.1\tbox.lan.test db.lan.test # box.old.test")
+            .Distinct());
+
+    [Theory]
+    [InlineData("root", "x@far..test", "ann")]
+    [InlineData("www-data", "gone", "ann")]
+    [InlineData("<>", "gone", "ann")]
+    [InlineData("a@b@<c", "gone", "ann")]
+    [InlineData("root", "x@nowhere.test", "ann")]
+    [InlineData("www-data", "x@nowhere.test", "postmaster")]
+    public async Task A_bad_recipient_stops_no_other_and_is_bounced_once(string sender, string bad, string reader)
+    {
+        var (domain, now) = (await node.AddTenantAsync(), TimeProvider.System.GetUtcNow());
+        await node.OkAsync($"user passwd postmaster@{domain} --password", ManagedNode.Password);
+        var settings = new SendmailSettings
+        {
+            Server = node.Running.Node.Listeners.First(one => one.Binding == "local").Endpoint.ToString(),
+            Domain = domain,
+            Aliases = { ["root"] = $"ann@{domain}", ["shop"] = $"bob@{domain}" },
+        };
+        var queue = new LocalQueue(node.NewPath());
+        var runner = new QueueRunner(queue, settings, TextWriter.Null, TimeProvider.System);
+        var text = Encoding.ASCII.GetBytes($"To: shop@{System.Net.Dns.GetHostName()}\r\nCc: {bad}\r\n\r\nOrder\r\n");
+        queue.Create();
+        queue.Add(LocalMessage.Of(sender, [], text, SendmailArguments.Parse(["-t"]), settings, now), now);
+
+        await runner.RunAsync(null, TestContext.Current.CancellationToken);
+        await runner.RunAsync(null, TestContext.Current.CancellationToken);
+
+        await FeedbackNode.UntilAsync(async () => await node.ReadAsync($"{reader}@{domain}", "INBOX") is not []
+            && await node.ReadAsync($"bob@{domain}", "INBOX") is not []);
+        var bounce = Assert.Single(await node.ReadAsync($"{reader}@{domain}", "INBOX"));
+        Assert.Contains($"rfc822;{bad}", bounce.ToString(), StringComparison.Ordinal);
+        Assert.Single(await node.ReadAsync($"bob@{domain}", "INBOX"));
+    }
+}
