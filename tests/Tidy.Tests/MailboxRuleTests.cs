@@ -24,6 +24,9 @@ public sealed partial class MailboxRuleTests
         // These change how mail is stored or indexed, but not the mail.
         "text-index", "text-index-purge", "body-move", "vacuum", "counter-merge", "autovacuum-settings",
 
+        // These only read mailboxes.
+        "junk-kept-mail", "junk-lesson-review",
+
         // These touch no mailbox. What they send passes the queue, which asks.
         "junk-training", "rspamd-lessons", "junk-lesson-limit", "report-expiry", "report-sending", "webhooks",
         "greylist-expiry", "trace-retention", "audit-retention", "dkim-rotation", "mx-check", "certificate-orders",
