@@ -34,6 +34,10 @@ internal sealed class ReportInspector(
 
     public static bool AppliesTo(SmtpTransaction envelope) => envelope.Recipients.Any(IsRead);
 
+    /// <summary>Whether the recipient is postmaster, abuse or the report address.</summary>
+    public static bool IsRead(SmtpRecipient to) =>
+        ReadAddresses.Contains(to.Path.LocalPart, StringComparer.OrdinalIgnoreCase);
+
     public static SmtpPath PostmasterOf(SmtpPath path) => new(AddressName.Postmaster, path.Domain);
 
     /// <summary>Whether the recipient is the report address, which has neither a mailbox nor a remote target.</summary>
@@ -86,9 +90,6 @@ internal sealed class ReportInspector(
     }
 
     public void Dispose() => _turn.Dispose();
-
-    private static bool IsRead(SmtpRecipient to) =>
-        ReadAddresses.Contains(to.Path.LocalPart, StringComparer.OrdinalIgnoreCase);
 
     /// <returns>Null if the message is too large.</returns>
     private async Task<ReportMessage?> ReadAsync(ArrivedMessage message, CancellationToken cancellationToken)

@@ -24,6 +24,9 @@ internal sealed class ClassifierInspector(
 {
     public bool IsActive => classifier.Loaded?.Model is not null;
 
+    /// <summary>Complaints quote junk, and the codes of feedback loops look like phishing.</summary>
+    public static bool Judges(SmtpRecipient to) => !ReportInspector.IsRead(to);
+
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)
     {
         if (classifier.Loaded is not { Model: { } model, Rates: var rates } loaded
@@ -86,7 +89,7 @@ internal sealed class ClassifierInspector(
         ArrivedMessage message, JunkModel model, CancellationToken cancellationToken)
     {
         var readers = new List<JunkReader>();
-        foreach (var to in message.Envelope.Recipients.Where(static to => !RecipientChecks.IsPostmaster(to.Path)))
+        foreach (var to in message.Envelope.Recipients.Where(Judges))
         {
             var scope = new ListScope(
                 to.Path.Domain is { } domain ? await directory.FindTenantAsync(domain, cancellationToken) : null,

@@ -43,7 +43,8 @@ internal sealed class CopyJudge(
 
         CopyFacts FactsOf(SenderEntry? entry, TenantId? tenant, MailboxId user) => new(
             entry is { Allows: false } && tenant != domain?.Tenant ? null : domain, entry,
-            isOpen ? null : findings.Content?.GetValueOrDefault(user), acquainted.Contains(user));
+            ClassifierInspector.Judges(to) ? findings.Content?.GetValueOrDefault(user) : null,
+            acquainted.Contains(user));
     }
 
     public SortedCopies Sort(SmtpRecipient to, CopyFacts facts, PolicyMetrics metrics, LearningMetrics learning)

@@ -77,7 +77,7 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
     }
 
     [Fact]
-    public async Task Mail_is_not_filed_for_users_who_would_not_see_it()
+    public async Task Mail_is_not_filed_for_users_who_would_not_see_it_or_for_role_addresses()
     {
         var (sender, forwarder, redirector) = ($"x@{_far}", $"bob@{_tenants[0]}", $"bob@{_tenants[1]}");
         await Node.OkAsync($"user switches {Bob} --imap off");
@@ -97,6 +97,13 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
         var mailbox = (await AccountAsync(Ann)).Id.Value;
         await FeedbackNode.UntilAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM mailbox_protocol WHERE mailbox = $1", mailbox) is [_, _]);
+
+        await Node.OkAsync($"user passwd postmaster@{Judged} --password", FeedbackNode.Password);
+        foreach (var role in (string[])["postmaster", "Abuse", "mail-reports"])
+        {
+            var mark = await SendAsync(sender, $"{role}@{Judged}", Offer);
+            Assert.Equal("INBOX ", await FindAsync($"postmaster@{Judged}", mark));
+        }
 
         async Task AssertDeliveredAsync(string user, string reason)
         {
