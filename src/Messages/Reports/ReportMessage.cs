@@ -153,7 +153,7 @@ internal sealed partial class ReportMessage
         if (content is [0x1F, 0x8B, ..])
         {
             using var unpacked = new GZipStream(stream, CompressionMode.Decompress);
-            AddText(unpacked, isPacked: true);
+            AddText(unpacked, mustBeReport: true);
         }
         else if (content is [(byte)'P', (byte)'K', 3, 4, ..])
         {
@@ -161,17 +161,18 @@ internal sealed partial class ReportMessage
             var isOfficeFile = (archive.GetEntry("[Content_Types].xml") ?? archive.GetEntry("mimetype")) is not null;
             foreach (var entry in FirstOf(archive.Entries.Where(entry => !isOfficeFile && entry.Name.Length > 0)))
             {
+                // A zipped invoice is no dropped report. Those are named *.xml (RFC 7489 §7.2.1.1).
                 using var unpacked = entry.Open();
-                AddText(unpacked, isPacked: true);
+                AddText(unpacked, mustBeReport: entry.Name.Contains(".xml", StringComparison.OrdinalIgnoreCase));
             }
         }
         else
         {
-            AddText(stream, isPacked: false);
+            AddText(stream, mustBeReport: false);
         }
     }
 
-    private void AddText(Stream file, bool isPacked)
+    private void AddText(Stream file, bool mustBeReport)
     {
         using var reader = new StreamReader(file, Encoding.UTF8, leaveOpen: true);
         var (all, buffer) = (new StringBuilder(), new char[16 * 1024]);
@@ -192,7 +193,7 @@ internal sealed partial class ReportMessage
             HasDmarc = true;
             Reports.Add(DmarcXml.Read(text));
         }
-        else if (isPacked)
+        else if (mustBeReport)
         {
             throw new FormatException("The attachment is neither a DMARC nor a TLS report.");
         }

@@ -80,6 +80,15 @@ public sealed class ReportReadingTests
         Assert.Equal("Rows that could not be read: 1.", read.Reports[0].Problem);
     }
 
+    [Theory]
+    [InlineData("invoice.pdf", false)]
+    [InlineData("report.XML", true)]
+    public async Task A_zipped_file_is_a_dropped_report_only_if_it_is_named_like_one(string name, bool isLoss)
+    {
+        Assert.Equal(isLoss, (await ReadAsync(Message(Zip("no report", name)))).HasLoss);
+        Assert.Equal([Expected], RowsOf(await ReadAsync(Message(Zip(Dmarc(), name)))));
+    }
+
     [Fact]
     public async Task A_deeply_nested_row_is_skipped()
     {

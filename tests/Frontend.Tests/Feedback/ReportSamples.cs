@@ -51,12 +51,12 @@ internal static class ReportSamples
         return packed.ToArray();
     }
 
-    public static byte[] Zip(string text)
+    public static byte[] Zip(string text, string name = "report.xml")
     {
         using var packed = new MemoryStream();
         using (var archive = new ZipArchive(packed, ZipArchiveMode.Create))
         {
-            using var writer = new StreamWriter(archive.CreateEntry("report.xml").Open());
+            using var writer = new StreamWriter(archive.CreateEntry(name).Open());
             writer.Write(text);
         }
 
