@@ -13,7 +13,8 @@ namespace MailCluster.Intake.JunkControl;
 /// </summary>
 internal sealed class SenderVerdicts(SenderVerdictStore store, ProfileReader profiles, TimeProvider time)
 {
-    private const int HeaderOctetsMax = 32 * 1024;
+    /// <summary>A delivery must not depend on the object store, which holds the rest of a large message.</summary>
+    private const int HeaderOctetsMax = ISealedBodies.InlineOctets;
 
     private static readonly TimeSpan UnreadAgeMax = TimeSpan.FromHours(1);
 
