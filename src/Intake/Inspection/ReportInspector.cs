@@ -126,7 +126,9 @@ internal sealed class ReportInspector(
         }
 
         var isLost = read?.HasLoss ?? true;
-        foreach (var domain in isLost ? addressed : await DomainsOfAsync(IsReportAddress))
+        var affected = isLost ? await intake.FindAffectedAsync(from.Subject, addressed, cancellationToken)
+            : await DomainsOfAsync(IsReportAddress);
+        foreach (var domain in affected)
         {
             await intake.NoteProblemAsync(domain, from, problem, isLost, cancellationToken);
         }
@@ -166,6 +168,6 @@ internal sealed class ReportInspector(
         var summary = await MessageSummary.ReadAsync(message.Octets, cancellationToken);
         return new(
             summary.Authors is [var author] ? author : "", message.QueueId,
-            isProved ? checks.AuthorDomain : "", proof == AddressProof.Dkim);
+            isProved ? checks.AuthorDomain : "", proof == AddressProof.Dkim, summary.Subject);
     }
 }

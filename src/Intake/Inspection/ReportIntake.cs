@@ -11,7 +11,7 @@ namespace MailCluster.Intake.Inspection;
 /// <summary>The sender of a message with reports.</summary>
 /// <param name="Proved">The author's domain if SPF or DKIM proves it, or empty.</param>
 /// <param name="IsSigned">DKIM proves it.</param>
-internal sealed record ReportSender(string Author, string QueueId, string Proved, bool IsSigned);
+internal sealed record ReportSender(string Author, string QueueId, string Proved, bool IsSigned, string Subject);
 
 /// <summary>Files the reports and complaints that a message holds.</summary>
 internal sealed class ReportIntake(
@@ -53,7 +53,7 @@ internal sealed class ReportIntake(
                 continue;
             }
 
-            var domains = await FindDomainsAsync(report, addressed, cancellationToken);
+            var domains = await FindDomainsAsync(report.Domain, report.Kind, addressed, cancellationToken);
             problem = domains is [] ? "The report is about a domain that is not hosted here." : problem;
             foreach (var domain in domains)
             {
@@ -64,6 +64,18 @@ internal sealed class ReportIntake(
 
         return problem;
     }
+
+    /// <summary>
+    /// Returns the domains that an unreadable report was about. Several domains can share a report address, so the one
+    /// in the subject counts (RFC 7489 §7.2.1.1).
+    /// </summary>
+    public async Task<List<DomainRecord>> FindAffectedAsync(
+        string subject, List<DomainRecord> addressed, CancellationToken cancellationToken) =>
+        subject.Split([' ', ';'], StringSplitOptions.RemoveEmptyEntries)
+            .SkipWhile(static word => !word.Equals("Domain:", StringComparison.OrdinalIgnoreCase)).ToArray()
+            is [_, var name, ..]
+        && await FindDomainsAsync(name, ReportKind.Dmarc, addressed, cancellationToken) is [_, ..] named
+            ? named : addressed;
 
     /// <summary>Shows the tenant that a message to its report address was not used.</summary>
     public Task NoteProblemAsync(
@@ -86,10 +98,10 @@ internal sealed class ReportIntake(
     /// report belongs to the nearest hosted domain, and to a higher one that it was sent to.
     /// </summary>
     private async Task<List<DomainRecord>> FindDomainsAsync(
-        ReceivedReport report, List<DomainRecord> addressed, CancellationToken cancellationToken)
+        string name, ReportKind kind, List<DomainRecord> addressed, CancellationToken cancellationToken)
     {
-        var labels = report.Domain.TrimEnd('.').Split('.');
-        var parents = Enumerable.Range(1, report.Kind == ReportKind.Dmarc ? labels.Length - 1 : 0);
+        var labels = name.TrimEnd('.').Split('.');
+        var parents = Enumerable.Range(1, kind == ReportKind.Dmarc ? labels.Length - 1 : 0);
         List<DomainRecord> domains = [];
         foreach (var first in parents.TakeLast(LabelsMax).Prepend(0))
         {

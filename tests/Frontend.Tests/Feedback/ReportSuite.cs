@@ -243,6 +243,19 @@ public abstract class ReportSuite(FeedbackNode node)
     }
 
     [Fact]
+    public async Task A_damaged_report_to_a_shared_address_counts_for_the_domain_in_its_subject()
+    {
+        var (domain, other, far) = (await node.AddTenantAsync(), await node.AddTenantAsync(), node.AddSendingDomain());
+        using var report = ReportSamples.Message(ReportSamples.Gzip(ReportSamples.Dmarc(domain: "")), $"r@{far}");
+        report.Subject = $"Report domain: {domain} Submitter: {far} Report-ID: 1";
+
+        await node.SendAsync($"r@{far}", $"mail-reports@{other}", report);
+
+        Assert.Contains($"{far} were dropped", await AdviceAsync(domain), StringComparison.Ordinal);
+        Assert.Contains("too early", await AdviceAsync(other), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_report_above_the_daily_limit_withholds_the_advice_unless_it_is_a_repeat()
     {
         var (domain, far) = (await node.AddTenantAsync(), node.AddSendingDomain());
