@@ -155,7 +155,7 @@ internal sealed class MailPlanner(
                 // The row is due immediately, regardless of the clock on the node that owns the mailbox.
                 DateTimeOffset.UnixEpoch,
                 null,
-                message.Traits));
+                message.Traits | (envelope.RequiresTls ? MessageTraits.RequiresTls : MessageTraits.None)));
         }
 
         return rows.MoveToImmutable();

@@ -72,16 +72,19 @@ internal sealed class Rerouting(
             ? throw new StoreUnavailableException("The recipient could not be looked up.")
             : verdict as RecipientVerdict.Local ?? new([user.Id.Mailbox]);
         var alias = row.IsArchiveCopy ? null : row.Remote!.ForwardedBy;
+        var tls = row.Remote!.Marks & SpoolMarks.RequiresTls;
         ImmutableArray<SpoolRow> copies =
         [
             .. to.Mailboxes.Select(mailbox => Renewed(row) with
             {
                 Mailbox = mailbox, Envelope = row.Envelope with { Recipient = alias ?? row.Envelope.Recipient },
+                Traits = (row.Traits & ~MessageTraits.LoopChecked)
+                    | (tls == SpoolMarks.None ? MessageTraits.None : MessageTraits.RequiresTls),
             }),
             .. to.Elsewhere.Select(far => Renewed(row) with
             {
                 Envelope = row.Envelope with { Recipient = far.Address, Others = null },
-                Remote = RemoteCopy.For(origin, far, row.Remote!.Marks & SpoolMarks.RequiresTls),
+                Remote = RemoteCopy.For(origin, far, tls),
             }),
         ];
 
@@ -143,7 +146,9 @@ internal sealed class Rerouting(
         return Renewed(row) with
         {
             Envelope = envelope with { Recipient = target.Address, Origin = origin, AliasTarget = null },
-            Remote = RemoteCopy.For(origin, target),
+            Remote = RemoteCopy.For(
+                origin, target,
+                row.Traits.HasFlag(MessageTraits.RequiresTls) ? SpoolMarks.RequiresTls : SpoolMarks.None),
 
             // The relay host may have passed the message here through the same alias.
             Traits = row.Traits | MessageTraits.LoopChecked,

@@ -318,7 +318,8 @@ internal sealed class SpoolSender(
         row.Octets,
         row.WireOctets,
         // Nodes of the previous version recorded the binary trait only in the envelope.
-        (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy | MessageTraits.SentCopy))
+        (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy | MessageTraits.SentCopy
+            | MessageTraits.RequiresTls))
             | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(

@@ -54,6 +54,9 @@ public enum MessageTraits
 
     /// <summary>The transfer tells the relay host that the archive has the message. It is not stored.</summary>
     Archived = 4096,
+
+    /// <summary>The spooled copy for a mailbox came with REQUIRETLS. The flag is not kept after delivery.</summary>
+    RequiresTls = 8192,
 }
 
 /// <summary>One message in a POP3 maildrop. It takes 32 bytes, so that large mailboxes need little memory.</summary>

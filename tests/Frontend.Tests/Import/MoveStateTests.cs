@@ -9,6 +9,9 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Sharing;
 using MailCluster.Testing;
+using MailKit.Net.Smtp;
+using MailKit.Security;
+using MimeKit;
 using Xunit;
 using static MailCluster.Frontend.Tests.Import.TenantMove;
 
@@ -101,6 +104,29 @@ public sealed class MoveStateTests(TwoClusters clusters)
         await WaitForQueueAsync(Old, d, rows => rows is []);
         Assert.Equal("2 1", await CountAsync(Old, d, "ann", "bob"));
         Assert.Equal("0 0", await CountAsync(New, d, "ann", "bob"));
+    }
+
+    [Fact]
+    public async Task Held_mail_keeps_REQUIRETLS_for_the_relay_host()
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        await Old.OkAsync($"move hold ann@{d}");
+#pragma warning disable CA5359 // The node has a self-signed certificate.
+        using var client = new SmtpClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
+#pragma warning restore CA5359
+        client.RequireTLS = true;
+        await client.ConnectAsync("127.0.0.1", GatewayOf(Old).Port, SecureSocketOptions.StartTls, Cancelled);
+        using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
+        message.From.Add(MailboxAddress.Parse("x@far.test"));
+        message.To.Add(MailboxAddress.Parse($"ann@{d}"));
+        await client.SendAsync(message, Cancelled);
+        await WaitForQueueAsync(Old, d, rows => rows is [{ Attempts: > 0 }]);
+
+        await Old.OkAsync($"move start ann@{d}");
+
+        await WaitForQueueAsync(
+            Old, d, rows => rows is [{ Remote: { } remote }] && remote.Marks.HasFlag(SpoolMarks.RequiresTls));
     }
 
     [Theory]
