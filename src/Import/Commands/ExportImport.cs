@@ -81,7 +81,7 @@ internal sealed class ExportImport(
 
         if (start is not null)
         {
-            (await start.EndAsync(isTrusted, domains))?.Save(root);
+            Save(await start.EndAsync(isTrusted, domains));
         }
 
         var skipped = await ImportMailAsync(StartsMove ? [] : users, summary.Format == ExportSummary.Mbox);
@@ -131,6 +131,19 @@ internal sealed class ExportImport(
     }
 
     private void Warn(string text) => terminal.Error.WriteLine(SourceFiles.Visible($"Warning: {text}"));
+
+    /// <summary>Unlike "move run", an import also works from a read-only directory.</summary>
+    private void Save(ClusterBaseline? baseline)
+    {
+        try
+        {
+            baseline?.Save(root);
+        }
+        catch (CommandException fault)
+        {
+            Warn($"before \"move run --cluster\", repeat this import from a writable copy. {fault.Message}");
+        }
+    }
 
     /// <summary>Sends a large list in parts.</summary>
     /// <returns>The addresses of the users, and the domains of the users and aliases.</returns>

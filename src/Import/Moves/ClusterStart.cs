@@ -59,7 +59,7 @@ internal sealed class ClusterStart(AdminClient client, string export, string ten
         // A tenant whose users all work elsewhere has only what an earlier export or a move away has left.
         var users = _earlier?.Users.Where(IsExported).ToList() ?? [];
         var isLeftOver = users.Exists(static user => !user.WorksHere)
-            && !users.Exists(static user => user.HasMovedHere);
+            && !users.Exists(static user => user.HasMovedHere || (user.WorksHere && user.HasPassword));
         await RecordAsync(
             OwnerKind.Tenant, baseline.Tenant, here.Name, previous?.Tenant, isLeftOver && !baseline.SharesTenant);
         foreach (var pair in baseline.Domains.Where(static pair => pair.Here != 0))

@@ -167,8 +167,12 @@ internal sealed class ClusterTenant(
             return null;
         }
 
-        return roster is { Domains.Count: > 0 } && (id == 0 || roster.Id == id) ? roster : throw new CommandException(
+        return roster is { Domains.Count: > 0 } && IsSame(roster) ? roster : throw new CommandException(
             ExitCode.Refused,
             $"{(cluster == source ? "--cluster" : "This cluster")} does not have the tenant {name} of {export}.");
+
+        // An export of version 0.7.0 has no id, and any cluster can have a tenant of the same name.
+        bool IsSame(TenantRoster found) => id != 0 ? found.Id == id : found.Domains.Any(
+            one => baseline.Domains.Exists(pair => ClusterNames.Fold(pair.Name) == ClusterNames.Fold(one)));
     }
 }

@@ -174,6 +174,38 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    public async Task A_tenant_that_only_has_the_same_name_removes_nobody()
+    {
+        var d = await Old.AddTenantAsync();
+        var move = await new TenantMove(Old, New, d).BeginAsync();
+        Array.ForEach(["ids.json", "move.json"], name => File.Delete($"{move.Export}/{name}"));
+        await RunAsync(Old, d, "domain add other.# --tenant #", "domain remove # --with-users");
+
+        await New.RefusedAsync("--cluster does not have the tenant", $"{move.Command} {d}");
+
+        Has($"ann@{d}", await New.OkAsync($"user list {d}"));
+    }
+
+    [Fact]
+    public async Task A_domain_that_is_in_use_here_keeps_its_aliases_without_a_record_of_the_move()
+    {
+        var d = await Old.AddTenantAsync();
+        var move = new TenantMove(Old, New, d);
+        await Old.OkAsync($"export tenant {d} {move.Export} --with-passwords");
+
+        // Unlike a missing permission, this also keeps root from writing the file.
+        var obstacle = Directory.CreateDirectory($"{move.Export}/move.json");
+        Has("from a writable copy", await New.OkAsync($"import export {move.Export} --moving --trust"));
+        obstacle.Delete();
+        await New.OkAsync($"user add own@{d} --password", Changed);
+        await New.OkAsync($"alias add desk@{d} own@{d}");
+
+        await New.OkAsync($"{move.Command} ann@{d}");
+
+        Has("desk", await New.OkAsync($"alias list {d}"));
+    }
+
+    [Fact]
     public async Task A_tenant_with_other_domains_keeps_its_settings_and_its_groups()
     {
         var d = await Old.AddTenantAsync();
