@@ -50,17 +50,24 @@ internal sealed class ClusterComparison(AdminClient client, AdminClient source)
 
         // Whoever still works at the old cluster must exist here, whatever has been changed since the first switch.
         var staying = there.Users.Where(static user => user.WorksHere).Select(static user => user.Name).ToHashSet();
-        return !here.Users.Any(static user => user.HasMovedHere) ? found : found.ConvertAll(
-            one => one.Kind == Difference.Unreadable || staying.Contains(one.Name) ? one : one with
-            {
-                Explanation = one.Explanation ?? "The tenant already works here, and may have changed it.",
-            });
+        var explain = Explainer([.. here.Users]);
+        return found.ConvertAll(one => staying.Contains(one.Name) ? one : explain(one));
 
         static string Fold(RosterEntry one) =>
             DomainName.FoldAddress(one.Name.Contains('@', StringComparison.Ordinal) ? one.Name : $"@{one.Name}");
 
         static IEnumerable<Value> Names(IEnumerable<RosterEntry> all) =>
             all.Select(static one => new Value(Fold(one), one.Name, ""));
+    }
+
+    /// <summary>Until the last user has switched, only additions count as the tenant's own changes.</summary>
+    private static Converter<Difference, Difference> Explainer(List<RosterEntry> users)
+    {
+        var hasBegun = users.Exists(static user => user.HasMovedHere);
+        var hasEnded = !users.Exists(static user => user.IsCopy);
+        return one => hasBegun && (hasEnded ? one.Kind != Difference.Unreadable : one.Kind == Difference.Extra)
+            ? one with { Explanation = one.Explanation ?? "The tenant already works here, and may have changed it." }
+            : one;
     }
 
     private static IEnumerable<Difference> Compare(string item, IEnumerable<Value> there, IEnumerable<Value> here)
