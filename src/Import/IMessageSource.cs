@@ -86,8 +86,8 @@ internal interface IMessageSource
     IEnumerable<SourceMessage> Read();
 }
 
-/// <param name="Asked">The names that were asked for, if the source cannot list all entries.</param>
-internal sealed record SourceMetadata(IEnumerable<Annotation> Entries, string[]? Asked = null);
+/// <summary>All METADATA entries of a folder or of the server.</summary>
+internal sealed record SourceMetadata(IEnumerable<Annotation> Entries);
 
 /// <summary>A name that shows no mail, such as an empty mount point. Mail that came from it is never deleted.</summary>
 /// <param name="IsParent">True if there are folders below it. Deleting a parent folder leaves such a name.</param>

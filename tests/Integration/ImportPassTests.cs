@@ -113,6 +113,7 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
         dovecot.Admin("mailbox create", User, "Vault.2019");
         dovecot.SaveInto(User, "Vault.2019", "Subject: old\r\n\r\nbody\r\n");
         using ImapClient old = Connect(dovecot.Imap, Dovecot.Password);
+        MetadataTag colour = new("/shared/vendor/example/colour");
         IMailFolder[] folders = [old.Inbox!, Create(old, "Work")];
         foreach (string[] source in (string[][])[imap, maildir, imap, [.. imap, "--user", User.ToUpperInvariant()]])
         {
@@ -124,7 +125,7 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
 
             string name = NewName();
             folders[1].Rename(folders[1].ParentFolder!, name, token);
-            folders[1].SetMetadata([new(MetadataTag.SharedComment, $"{name}\r\n")], token);
+            folders[1].SetMetadata([new(colour, $"{name}\r\n")], token);
             old.SetMetadata([new(MetadataTag.PrivateComment, name)], token);
 
             output.WriteLine(Pass(node, source).ToJsonString());
@@ -139,7 +140,7 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
                 here.Keys.Where(key => here[key].Messages.Count > 0).Order(StringComparer.Ordinal));
             using ImapClient client = Connect(node.Endpoint("imaps"), Node.Password(1));
             Assert.Equal(name, client.GetMetadata(MetadataTag.PrivateComment, token));
-            Assert.Equal($"{name}\r\n", client.GetFolder(name, token).GetMetadata(MetadataTag.SharedComment, token));
+            Assert.Equal($"{name}\r\n", client.GetFolder(name, token).GetMetadata(colour, token));
         }
     }
 

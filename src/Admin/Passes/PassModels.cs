@@ -46,10 +46,12 @@ internal sealed record MarkOwner(string Key, string Note, string Address);
 
 internal sealed record MarkOwners(IReadOnlyList<MarkOwner> Items);
 
+/// <param name="Value">Null is left out of the JSON, because the generated writer turns it into an empty value.</param>
 internal sealed record MetadataEntry(
     [property: Description("0 for an entry of the server")] int Folder,
     string Name,
-    [property: Description("Null removes the entry")] byte[]? Value = null);
+    [property: Description("Null removes the entry"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    byte[]? Value = null);
 
 internal sealed record MetadataEntries(IReadOnlyList<MetadataEntry> Items);
 

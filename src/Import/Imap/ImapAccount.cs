@@ -26,7 +26,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     private readonly ImapPacing _pacing = new(time);
-    private readonly ImapMetadata _metadata = new();
+    private readonly ImapMetadata _metadata = new(server);
 
     /// <summary>The names in the last listing that are not read as folders.</summary>
     private readonly List<string> _unread = [];
@@ -38,6 +38,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     private bool _hasLoggedIn;
     private bool _isGmail;
     private string? _token;
+    private SaslMechanism? _tokenLogin;
     private string? _refusedToken;
 
     /// <summary>If set, the login uses OAuth instead of the password.</summary>
@@ -58,6 +59,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
     public void Dispose()
     {
         _client?.Dispose();
+        _metadata.Dispose();
         _pacing.Dispose();
     }
 
@@ -165,16 +167,11 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                     return null;
                 }
 
-                try
-                {
-                    var folder = path is null ? null : await client.GetFolderAsync(path, cancellationToken);
-                    return await _metadata.ReadAsync(client, folder, IsPublic, cancellationToken);
-                }
-                catch (Exception fault) when (IsRefusal(fault)
-                    || (fault is ImapProtocolException && !ImapPacing.IsTemporary(fault)))
-                {
-                    throw new FolderFault($"GETMETADATA failed: {fault.Message}");
-                }
+                // The shared entries of the server are not the user's.
+                var roots = path is null ? "/private" : IsPublic ? "/shared" : "/private /shared";
+                _tokenLogin?.Reset();
+                return new(await _metadata.ReadAsync(
+                    _tokenLogin ?? new SaslMechanismPlain(user, password), path ?? "", roots, cancellationToken));
             },
             cancellationToken);
 
@@ -463,7 +460,7 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
 
         await _client.ConnectAsync(server.Host, server.Port, server.Security, cancellationToken);
         await (_token is null ? _client.AuthenticateAsync(user, password, cancellationToken)
-            : _client.AuthenticateAsync(MechanismFor(_client, _token), cancellationToken));
+            : _client.AuthenticateAsync(_tokenLogin = MechanismFor(_client, _token), cancellationToken));
         _isGmail = _client.Capabilities.HasFlag(ImapCapabilities.GMailExt1);
         if (_client.Capabilities.HasFlag(ImapCapabilities.UTF8Accept))
         {

@@ -10,9 +10,6 @@ internal sealed class MetadataImport(
 {
     private ILookup<int, MetadataEntry>? _here;
 
-    /// <summary>The names that the source was last asked for, or null if it has listed all entries.</summary>
-    private string[]? _asked;
-
     /// <summary>These entries describe the old server, and not the user's data.</summary>
     public static bool IsInternal(string name) => name.Split('/')
         is [_, _, "specialuse"] or [_, _, "vendor", "vendor.dovecot" or "cmu", ..];
@@ -22,12 +19,6 @@ internal sealed class MetadataImport(
         foreach (var same in listed.Where(static each => each.Target is not null).GroupBy(static each => each.Target!))
         {
             await FollowAsync(same.Key.Number, same.Key.Name, same);
-        }
-
-        if (_asked is not null)
-        {
-            report.Warn(
-                $"the old server's metadata cannot be listed, so only these were read: {string.Join(", ", _asked)}.");
         }
 
         await FollowAsync(0, "the account", listed.Where(static each => each.Folder.IsInbox).Take(1));
@@ -45,7 +36,7 @@ internal sealed class MetadataImport(
 
         _here ??= (await node.ListMetadataAsync(cancellationToken)).Items.ToLookup(static entry => entry.Folder);
         var ours = _here[folder].ToDictionary(static entry => entry.Name, static entry => DigestOf(entry.Value));
-        foreach (var name in theirs.Keys.Union(ours.Keys.Where(each => _asked?.Contains(each) != false)))
+        foreach (var name in theirs.Keys.Union(ours.Keys))
         {
             var (key, value) = (Invariant($"metadata {folder} {name}"), theirs.GetValueOrDefault(name));
             var (before, now, here) = (marks.Find(key), DigestOf(value), ours.GetValueOrDefault(name));
@@ -84,7 +75,7 @@ internal sealed class MetadataImport(
                     return null;
                 }
 
-                (all, _asked) = (all ?? [], found.Asked);
+                all ??= [];
                 foreach (var (name, value) in found.Entries.Where(static entry => !IsInternal(entry.Name)))
                 {
                     if (!all.TryAdd(name, value) && DigestOf(all[name]) != DigestOf(value))

@@ -29,7 +29,8 @@ internal sealed class ScriptPass(AdminClient client, ImportReport report, Cancel
             results.Add(await ScriptImport.TryAsync(script.Name, () => FollowAsync(script)));
         }
 
-        var isComplete = source.IsComplete && !results.Exists(static each => each.Result == ImportedScript.Failed);
+        var isComplete = source.IsComplete
+            && !results.Exists(static each => each is { Result: ImportedScript.Failed });
         if (source.Items.Any(static script => script.IsActive))
         {
             results[^1] = await ScriptImport.TryAsync(results[^1].Name, () => ActivateAsync(results[^1], isUnchanged));
@@ -105,7 +106,8 @@ internal sealed class ScriptPass(AdminClient client, ImportReport report, Cancel
         var changes = script.Name != _active;
         if (changes && (!isUnchanged || script.Reason is not null))
         {
-            await (isUnchanged && script.Result == ImportedScript.Unusable ? DeactivateAsync() : Task.CompletedTask);
+            await (isUnchanged && script is { Result: ImportedScript.Unusable }
+                ? DeactivateAsync() : Task.CompletedTask);
             report.Warn($"the active Sieve script is {script.Name} at the source, but {_active ?? "none"} here.");
             return script;
         }

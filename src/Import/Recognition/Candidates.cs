@@ -50,5 +50,8 @@ internal sealed class Candidate(PresentMessage message, Mark? mark)
     /// <inheritdoc cref="UnknownMessage.Digest"/>
     public string? Digest { get; set; }
 
+    /// <summary>The search for moves has compared its header with those of all messages that have this hint.</summary>
+    public string? ComparedHint { get; init; }
+
     public bool IsMatched { get; set; }
 }

@@ -112,7 +112,11 @@ internal sealed class MailRecognition(
             let mark = free[message.State.Number].FirstOrDefault()
             where !taken.Contains(message.State.Number)
                 && !history.Unread.Contains(mark?.Note!.Folder ?? message.State.Folder)
-            select new Candidate(message, mark),
+            select new Candidate(message, mark)
+            {
+                ComparedHint = mark?.Note is { Identity: ['h', ..] } note && note.Source == history.Source
+                    ? note.Hint : null,
+            },
         ];
     }
 

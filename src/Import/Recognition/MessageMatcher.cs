@@ -127,10 +127,15 @@ internal sealed class MessageMatcher(PassClient node, CancellationToken cancella
 
         // Usually only messages of equal size or date are read. A conversion of the whole mailbox can change both.
         var readsAll = isFirst && unknown.Count <= 2 * candidates.Count && candidates.Count <= 2 * unknown.Count;
-        var ours = candidates.SelectMany(static each => (long[])[each.Message.Octets, each.Message.Date]).ToHashSet();
-        await DigestAsync(unknown.Where(each =>
-            readsAll || !each.Folder.Source.IsRemote || ours.Contains(each.Octets) || ours.Contains(each.Date)));
-        var theirs = unknown.SelectMany(static each => (long[])[each.Octets, each.Date]).ToHashSet();
+        var hints = candidates.SelectMany(
+                static each => (long[])[each.Message.Octets, each.Message.Date],
+                static (each, value) => (value, each.ComparedHint))
+            .Distinct().ToLookup(static each => each.value, static each => each.ComparedHint);
+        await DigestAsync(unknown.Where(each => readsAll || !each.Folder.Source.IsRemote
+            || hints[each.Octets].Concat(hints[each.Date])
+                .Any(hint => hint != MessageNote.HintOf(each.Folder.Source, each.Message))));
+        var theirs = unknown.Where(static each => each.Digest is not null)
+            .SelectMany(static each => (long[])[each.Octets, each.Date]).ToHashSet();
         await DigestAsync(candidates.Where(each =>
             readsAll || theirs.Contains(each.Message.Octets) || theirs.Contains(each.Message.Date)));
 

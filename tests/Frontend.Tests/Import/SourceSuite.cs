@@ -271,7 +271,8 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     [Fact]
     public async Task Scripts_follow_the_source_unless_they_were_changed_here_or_cannot_be_found()
     {
-        var home = Directory.CreateDirectory($"{Write(Root, 1, "a")}/home/sieve").Parent!.FullName;
+        var home = Path.Combine(Write(Root, 1, "a"), "home");
+        Directory.CreateDirectory($"{home}/sieve");
         File.WriteAllText($"{home}/sieve/one.sieve", "discard;");
         File.WriteAllText($"{home}/sieve/two.sieve", "stop;");
         File.CreateSymbolicLink($"{home}/.dovecot.sieve", "sieve/one.sieve");
@@ -307,7 +308,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
         Assert.Matches("(?s)/private/colour.*Work: there is no dovecot-uidlist", warnings);
         using var client = await node.LogInAsync(Ann);
         Assert.Equal("a\tb", await client.Inbox!.GetMetadataAsync(MetadataTag.PrivateComment, Cancelled));
-        Assert.Equal("", await client.Inbox.GetMetadataAsync(MetadataTag.SharedComment, Cancelled));
+        Assert.Null(await client.Inbox.GetMetadataAsync(MetadataTag.SharedComment, Cancelled));
     }
 
     private static string Counts(JsonNode report) => $"{report["imported"]} {report["recognized"]} {report["deleted"]}";
