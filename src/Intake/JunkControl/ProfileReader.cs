@@ -40,8 +40,9 @@ internal sealed class ProfileReader(IBodyStore bodies, string resultsName)
         List<OriginVerdict> checks = [];
         foreach (var result in own.SelectMany(static one => one!.Results))
         {
-            if (Enum.TryParse<OriginMethod>(result.Method, ignoreCase: true, out var method)
-                && Enum.TryParse<OriginResult>(result.Result, ignoreCase: true, out var code))
+            if (result is { Method: var name, Result: var outcome }
+                && Enum.TryParse<OriginMethod>(name, ignoreCase: true, out var method)
+                && Enum.TryParse<OriginResult>(outcome, ignoreCase: true, out var code))
             {
                 var properties = result.Properties
                     .Select(static one => new OriginProperty($"{one.PropertyType}.{one.Property}", one.Value));
