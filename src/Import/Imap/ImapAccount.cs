@@ -167,11 +167,13 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
                     return null;
                 }
 
-                // The shared entries of the server are not the user's.
-                var roots = path is null ? "/private" : IsPublic ? "/shared" : "/private /shared";
+                // The shared entries of the server are not the user's. Dovecot lists none directly below /private.
+                var roots = path is null ? "/private /private/comment /private/vendor"
+                    : IsPublic ? "/shared" : "/private /shared";
                 _tokenLogin?.Reset();
-                return new(await _metadata.ReadAsync(
-                    _tokenLogin ?? new SaslMechanismPlain(user, password), path ?? "", roots, cancellationToken));
+                var entries = await _metadata.ReadAsync(
+                    _tokenLogin ?? new SaslMechanismPlain(user, password), path ?? "", roots, cancellationToken);
+                return new(entries.DistinctBy(static entry => entry.Name));
             },
             cancellationToken);
 

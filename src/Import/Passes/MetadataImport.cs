@@ -36,7 +36,11 @@ internal sealed class MetadataImport(
 
         _here ??= (await node.ListMetadataAsync(cancellationToken)).Items.ToLookup(static entry => entry.Folder);
         var ours = _here[folder].ToDictionary(static entry => entry.Name, static entry => DigestOf(entry.Value));
-        foreach (var name in theirs.Keys.Union(ours.Keys))
+
+        // An IMAP server may not list its other server entries, so they do not count as removed.
+        var listable = ours.Keys.Where(each => folder != 0 || !sources.First().Source.IsRemote
+            || each.Split('/') is [_, _, "comment" or "vendor", ..]);
+        foreach (var name in theirs.Keys.Union(listable))
         {
             var (key, value) = (Invariant($"metadata {folder} {name}"), theirs.GetValueOrDefault(name));
             var (before, now, here) = (marks.Find(key), DigestOf(value), ours.GetValueOrDefault(name));
