@@ -24,6 +24,7 @@ using MailCluster.Admin.Feedback;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Groups;
 using MailCluster.Admin.Homes;
+using MailCluster.Admin.Inventories;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Learning;
@@ -153,6 +154,8 @@ internal static class AdminFeatures
             () => PassJson.Default, null),
         new([typeof(QueueOperations), typeof(QueueWrites), typeof(QueueFailures)], QueueEndpoints.Map,
             () => QueueJson.Default, QueueCommand.AddTo),
+        new([typeof(InventoryOperations), typeof(InventoryStore)], InventoryEndpoints.Map,
+            () => InventoryJson.Default, null),
         new([typeof(JunkControlOperations)], JunkControlEndpoints.Map, () => JunkControlJson.Default,
             JunkControlCommand.AddTo),
         new([typeof(LearningOperations)], LearningEndpoints.Map, () => LearningJson.Default, LearningCommand.AddTo),

@@ -56,6 +56,57 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
+    public void A_verification_by_IMAP_finds_planted_differences_in_every_namespace_and_no_others()
+    {
+        using Dovecot dovecot = new(_workplace, hasImap: true, settings: $$"""
+            mail_attribute_dict = file:%h/dovecot-attributes
+            imap_metadata = yes
+            namespace inbox {
+              inbox = yes
+            }
+            namespace vault {
+              prefix = Vault.
+              location = maildir:{{_workplace.File("mail")}}/vault
+            }
+            """);
+        string ann = Node.User(1);
+        Fill(dovecot, ann);
+        dovecot.Deliver(ann, "cur/1719400003.M1P2.host:2,", "no header\nand no last line end");
+        dovecot.Deliver(ann, "cur/1719400004.M1P2.host:2,", "Subject : \u00e9\0\nbroken line\nTo:\n\tx\n\nbody\n");
+        using Node node = Start();
+        string[] source =
+        [
+            ann, "--imap", dovecot.Imap.ToString(), "--insecure", "--cache", _workplace.File("cache"),
+            "--password-file", _workplace.Write("master", Dovecot.Password),
+        ];
+        node.Admin(["move", "run", .. source]);
+        node.Admin(["move", "verify", "--content", .. source]);
+        dovecot.Admin("mailbox create", ann, "Vault.2019");
+        dovecot.SaveInto(ann, "Vault.2019", "Subject: old\r\n\r\nbody\r\n");
+        dovecot.Admin("flags remove", ann, "later", "mailbox", "Sent", "all");
+        dovecot.Admin("mailbox subscribe", ann, "Not subscribed");
+        dovecot.Admin("mailbox metadata set", ann, "Sent", "/private/comment", "gr\u00fcn\nand more");
+        dovecot.Admin("mailbox metadata set", ann, "-s", "", "/private/comment", "mine");
+
+        ToolResult result = Tool.Try(
+            Programs.MailCluster, null,
+            ["move", "verify", .. source, "--config", node.Configuration, "--url", node.Http.ToString()]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Equal(
+            [
+                "different flags Sent, UID 1", "different subscription Not subscribed", "missing folder Vault/2019",
+                "missing message Vault/2019, UID 1", "missing metadata /private/comment",
+                "missing metadata Sent /private/comment",
+            ],
+            result.Output.Split('\n').Select(line => line.Split(": "))
+                .Where(parts => parts[0] == ann && parts[1] != "explained").Select(parts => $"{parts[1]} {parts[2]}")
+                .Order(StringComparer.Ordinal));
+        node.Admin("move", "hold", ann);
+        node.Admin(["move", "run", "--finish", .. source]);
+    }
+
+    [Fact]
     public void An_account_is_copied_unchanged_and_a_final_pass_adds_late_mail()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);

@@ -37,6 +37,24 @@ internal sealed class MoveSelection
     /// </summary>
     public async Task<List<UserView>> FindAsync(AdminClient client, ParseResult arguments, CancellationToken cancel)
     {
+        List<UserView> users = [];
+        foreach (var each in await NamesAsync(client, arguments, cancel))
+        {
+            var escaped = AdminClient.Escape(each);
+            users.AddRange(each.Contains('@', StringComparison.Ordinal)
+                ? [await client.GetAsync($"users/{escaped}", UserJson.Default.UserView, cancel)]
+                : (await client.ListAsync($"domains/{escaped}/users", UserJson.Default.PageUserView, cancel))
+                    .Where(IsIncluded));
+        }
+
+        return [.. users.DistinctBy(static user => user.Number)];
+    }
+
+    public string? TenantOf(ParseResult arguments) => arguments.GetValue(_tenant);
+
+    /// <summary>Returns the given addresses and domains, and the domains of the tenant.</summary>
+    public async Task<List<string>> NamesAsync(AdminClient client, ParseResult arguments, CancellationToken cancel)
+    {
         List<string> names = [.. arguments.GetValue(_names) ?? []];
         if (arguments.GetValue(_tenant) is { } name)
         {
@@ -46,19 +64,11 @@ internal sealed class MoveSelection
                 .Where(domain => domain.Tenant == tenant.Name).Select(static domain => domain.Name));
         }
 
-        List<UserView> users = [];
-        foreach (var each in names)
-        {
-            var escaped = AdminClient.Escape(each);
-            users.AddRange(each.Contains('@', StringComparison.Ordinal)
-                ? [await client.GetAsync($"users/{escaped}", UserJson.Default.UserView, cancel)]
-                : (await client.ListAsync($"domains/{escaped}/users", UserJson.Default.PageUserView, cancel))
-                    .Where(static user => user.CanLogIn || user.Shared
-                        || user.Move is not null || !IsPostmaster(user)));
-        }
-
-        return [.. users.DistinctBy(static user => user.Number)];
+        return names;
     }
+
+    public static bool IsIncluded(UserView user) =>
+        user.CanLogIn || user.Shared || user.Move is not null || !IsPostmaster(user);
 
     private static bool IsPostmaster(UserView user) =>
         user.Address.StartsWith($"{AddressName.Postmaster}@", StringComparison.OrdinalIgnoreCase);

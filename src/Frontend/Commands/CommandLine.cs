@@ -85,6 +85,7 @@ internal static class CommandLine
         version.SetAction(_ => terminal.Line(ProgramVersion.Text));
         var admin = new AdminCommands(terminal);
         admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
+        admin.AddToGroup(MoveCommand.Name, MoveVerifyCommand.Make);
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;

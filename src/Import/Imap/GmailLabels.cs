@@ -87,7 +87,7 @@ internal sealed class GmailLabels
     /// <summary>
     /// A keyword is ASCII without spaces, so other letters are encoded as in folder names (RFC 3501 §5.1.3).
     /// </summary>
-    private static string KeywordOf(string label)
+    public static string KeywordOf(string label)
     {
         var keyword = new StringBuilder();
         for (var rest = label.AsSpan(); !rest.IsEmpty;)

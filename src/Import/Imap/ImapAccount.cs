@@ -362,7 +362,8 @@ internal sealed class ImapAccount(ImapServer server, string user, string passwor
         return folders;
     }
 
-    private async Task<T> AskAsync<T>(Func<ImapClient, Task<T>> ask, CancellationToken cancellationToken)
+    /// <summary>Runs a request on the connection. It is repeated after a reconnect or a wait.</summary>
+    public async Task<T> AskAsync<T>(Func<ImapClient, Task<T>> ask, CancellationToken cancellationToken)
     {
         var (wait, waited, waits) = (TimeSpan.FromMilliseconds(100), TimeSpan.Zero, 0);
         if (_pacing.DelayFor(Limits.DailyBytes ?? (_isGmail ? ImapLimits.GmailDailyBytes : 0)) is { } rest)

@@ -24,7 +24,7 @@ internal interface IMoveSource
     /// <summary>Undoes <see cref="CloseAsync"/>.</summary>
     Task ReopenAsync(string address, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Imports what later passes could not correct, such as Sieve scripts. It ends the last pass.</summary>
+    /// <summary>Imports scripts and settings. If <see cref="CanClose"/> is true, only the last pass does.</summary>
     Task ImportRestAsync(ImportReport report, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Adds, renames and removes users as the source has. It runs before the users are selected.</summary>

@@ -1,19 +1,25 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Moves;
 using MailCluster.Import.Passes;
+using MailCluster.Import.Verification;
 
 namespace MailCluster.Import.Moves;
 
-/// <param name="Finishes">Makes this the last pass, and opens the mailbox if nothing is missing.</param>
+/// <param name="Finishes">Makes this the last pass, and opens the mailbox if it equals its source.</param>
 /// <param name="Mirrors">Deletes what was deleted at the source.</param>
-internal sealed record MovePlan(bool Finishes, bool Mirrors, bool AllowsLargeDeletions, bool IsDryRun);
+internal sealed record MovePlan(
+    bool Finishes, bool Mirrors, bool AllowsLargeDeletions, bool IsDryRun, bool AcceptsDifferences);
 
 /// <summary>Runs the passes of one mailbox, and changes its state around the last one.</summary>
 /// <param name="progress">Is called after each batch of messages.</param>
 internal sealed class MailboxMove(
-    AdminClient client, IMoveSource source, MovePlan plan, MovedMailbox result, Action progress, TimeProvider time)
+    AdminClient client, IMoveSource source, MailboxVerification verification, MovePlan plan, MovedMailbox result,
+    Action progress, TimeProvider time)
 {
     private const string Incomplete = "A folder could not be read completely, or changed while it was listed.";
+
+    /// <summary>A delivery that began before the old mailbox was closed can end between pass and comparison.</summary>
+    private const int LastPassesMax = 3;
 
     private string Address => result.Mailbox;
 
@@ -37,7 +43,7 @@ internal sealed class MailboxMove(
 
             if (finishes)
             {
-                await (source.CanClose ? SwitchAsync(cancellationToken) : PassAsync(isLast: true, cancellationToken));
+                await (source.CanClose ? SwitchAsync(cancellationToken) : FinishAsync(cancellationToken));
             }
         }
         catch (Exception fault) when (IsExpected(fault))
@@ -46,7 +52,7 @@ internal sealed class MailboxMove(
         }
     }
 
-    private static bool IsExpected(Exception fault) => fault is SourceFault or FolderFault or CommandException
+    public static bool IsExpected(Exception fault) => fault is SourceFault or FolderFault or CommandException
         or IOException or UnauthorizedAccessException or InvalidDataException;
 
     /// <summary>Closes the old mailbox for the last pass, and opens it again if that pass fails.</summary>
@@ -58,7 +64,8 @@ internal sealed class MailboxMove(
         try
         {
             await source.CloseAsync(Address, cancellationToken);
-            await PassAsync(isLast: true, cancellationToken, () => result.ClosedSeconds = Seconds(closed));
+            await FinishAsync(cancellationToken);
+            result.ClosedSeconds = Seconds(closed);
         }
         catch (Exception fault) when (IsExpected(fault))
         {
@@ -75,10 +82,11 @@ internal sealed class MailboxMove(
 
     private double Seconds(long since) => Math.Round(time.GetElapsedTime(since).TotalSeconds, 1);
 
-    private async Task PassAsync(bool isLast, CancellationToken cancellationToken, Action? opened = null)
+    private async Task PassAsync(bool isLast, CancellationToken cancellationToken)
     {
         var report = new ImportReport(Address, source.NameOf(Address), plan.IsDryRun) { ReplacesTakenIds = true };
         result.Passes.Add(report);
+        result.LastPasses += isLast ? 1 : 0;
         using var mailbox = await source.OpenAsync(report, result.State == MoveNames.Moving, cancellationToken);
         var import = new AccountImport(client, time, report)
         {
@@ -97,23 +105,57 @@ internal sealed class MailboxMove(
         }
 
         var here = await MoveCommand.GetAsync(client, Address, cancellationToken);
+        var isFailed = report.SkippedCount > 0 && !plan.AcceptsDifferences;
+        VerificationReport? read = null;
         try
         {
-            if (report.SkippedCount > 0)
+            if (isLast && !isFailed)
             {
-                throw new SourceFault($"Skipped {report.Skipped[0].Name}: {report.Skipped[0].Reason}");
+                await source.ImportRestAsync(report, cancellationToken);
+                verification.Cache.Load();
+                read = result.Verification =
+                    await verification.RunAsync(import.IsMirror, isFinished: false, cancellationToken);
             }
-
-            if (isLast)
+            else if (!isLast && !plan.IsDryRun && result.State != MoveNames.Finished)
             {
-                await FinishAsync(mailbox, here, report, cancellationToken);
-                opened?.Invoke();
+                read = await PrepareAsync(report, cancellationToken);
             }
         }
         finally
         {
-            // Measuring can take long, so the mailbox is opened first.
-            result.Folders = FolderComparison.Of(mailbox, report, here, withSizes: true);
+            result.Folders = FolderComparison.Of(mailbox, report, here, read?.SourceSizes);
+        }
+
+        if (isFailed)
+        {
+            throw new SourceFault($"Skipped {report.Skipped[0].Name}: {report.Skipped[0].Reason}");
+        }
+    }
+
+    /// <summary>Does the long part of the verification while the user still works on the old server.</summary>
+    private async Task<VerificationReport?> PrepareAsync(ImportReport report, CancellationToken cancellationToken)
+    {
+        const string Slower = "so the last pass will read all messages again";
+        if (!source.CanClose)
+        {
+            await source.ImportRestAsync(report, cancellationToken);
+        }
+
+        try
+        {
+            verification.Cache.Load();
+            var read = await verification.PrepareAsync(cancellationToken);
+            if (verification.Cache.Save() is { } problem && !plan.Finishes)
+            {
+                report.Warn($"--cache cannot be written, {Slower}: {problem}");
+            }
+
+            return read;
+        }
+        catch (Exception fault) when (IsExpected(fault) && !plan.Finishes)
+        {
+            report.Warn($"the verification could not be prepared, {Slower}: {fault.Message}");
+            return null;
         }
     }
 
@@ -134,17 +176,26 @@ internal sealed class MailboxMove(
         }
     }
 
-    private async Task FinishAsync(
-        SourceMailbox mailbox, MoveView here, ImportReport report, CancellationToken cancellationToken)
+    private async Task FinishAsync(CancellationToken cancellationToken)
     {
-        if (FolderComparison.Of(mailbox, report, here, withSizes: false)
-            .Find(static one => one.Messages < one.SourceMessages) is { } incomplete)
+        IReadOnlyList<Difference> before;
+        do
         {
-            throw new SourceFault($"{incomplete.Name} has fewer messages here than at the source.");
+            before = result.Verification?.Differences ?? [];
+            await PassAsync(isLast: true, cancellationToken);
+        }
+        while (result.LastPasses < LastPassesMax && result.Verification!.Differences.Except(before)
+            .Any(static each => each is { Explanation: null, Item: "message" or "flags" }));
+        if (result.Verification!.Unexplained is > 0 and var count && !plan.AcceptsDifferences)
+        {
+            _ = verification.Cache.Save();
+            throw new SourceFault(
+                FormattableString.Invariant($"The mailbox was not switched. Unexplained differences: {count}. ")
+                + "Correct them, or add --accept-differences.");
         }
 
-        await source.ImportRestAsync(report, cancellationToken);
         await SetAsync(MoveNames.Finished, cancellationToken);
+        verification.Cache.Delete();
     }
 
     private async Task SetAsync(string state, CancellationToken cancellationToken) => result.State =

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using MailCluster.Admin.Moves;
+using MailCluster.Import.Verification;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import.Moves;
@@ -15,15 +16,18 @@ internal sealed record FolderComparison(string Name, long SourceMessages, long S
         : Octets != SourceOctets ? "size differs" : Equal;
 
     /// <summary>Compares each folder here with the folders of the source that were imported into it.</summary>
-    /// <param name="withSizes">False to leave out the source's sizes, which may take reading every message.</param>
-    public static List<FolderComparison> Of(SourceMailbox source, ImportReport pass, MoveView here, bool withSizes) =>
+    /// <param name="measured">The sizes that the verification has found, which saves reading the files again.</param>
+    public static List<FolderComparison> Of(
+        SourceMailbox source, ImportReport pass, MoveView here, ILookup<(string, long), long>? measured) =>
     [
         .. from folder in pass.Folders
         group folder by folder.Target ?? folder.Name into merged
         let target = here.Folders.FirstOrDefault(each => FolderName.Equals(each.Name, merged.Key))
-        let sources = source.Folders.Where(each => withSizes && merged.Any(folder => folder.Name == each.Name))
+        let sources = source.Folders.Where(each => merged.Any(folder => folder.Name == each.Name))
         select new FolderComparison(
-            merged.Key, merged.Sum(static folder => folder.SourceMessages), sources.Sum(each => SizeOf(source, each)),
+            merged.Key, merged.Sum(static folder => folder.SourceMessages),
+            sources.Sum(each => measured?[(each.Name, each.Messages.Total)].ToArray() is [var octets] ? octets
+                : SizeOf(source, each)),
             target?.Messages ?? 0, target?.Octets ?? 0),
     ];
 
@@ -74,8 +78,24 @@ internal sealed record MovedMailbox(string Mailbox)
     public List<ImportReport> Passes { get; } = [];
 
     public IReadOnlyList<FolderComparison> Folders { get; set; } = [];
+
+    /// <summary>The comparison after the last pass. Null unless this run has come that far.</summary>
+    public VerificationReport? Verification { get; set; }
+
+    /// <summary>The number of passes that ran while the mailbox was closed.</summary>
+    [JsonIgnore]
+    public int LastPasses { get; set; }
+}
+
+internal sealed record VerifiedMailbox(string Mailbox, string State, VerificationReport Verification);
+
+/// <summary>The result of "move verify".</summary>
+internal sealed record VerifiedMove(VerificationReport Users, IReadOnlyList<VerifiedMailbox> Mailboxes)
+{
+    public int Unexplained => Users.Unexplained + Mailboxes.Sum(static each => each.Verification.Unexplained);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
 [JsonSerializable(typeof(MovedMailbox[]))]
+[JsonSerializable(typeof(VerifiedMove))]
 internal sealed partial class MoveReportJson : JsonSerializerContext;

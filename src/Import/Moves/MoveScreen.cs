@@ -1,5 +1,6 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Import.Commands;
+using MailCluster.Import.Verification;
 using static System.FormattableString;
 
 namespace MailCluster.Import.Moves;
@@ -30,13 +31,27 @@ internal sealed class MoveScreen(Terminal terminal, MovedMailbox[] mailboxes, bo
         lock (_gate)
         {
             _done++;
-            if (!isJson && mailbox.Passes is [.., var last])
+            foreach (var pass in isJson ? [] : mailbox.Passes.TakeLast(Math.Max(mailbox.LastPasses, 1)))
             {
-                new ImportScreen(terminal, isJson: false).Show(last);
+                new ImportScreen(terminal, isJson: false).Show(pass);
+            }
+
+            if (!isJson && mailbox.Verification is { } verification)
+            {
+                Show(mailbox.Mailbox, verification);
             }
 
             Status(mailbox, mailbox.Problem ?? (mailbox.ClosedSeconds is { } seconds
                 ? Invariant($"finished; it was closed for {seconds:0.0} s") : $"its state is {mailbox.State}"));
+        }
+    }
+
+    /// <summary>With --json, the lines go to standard error.</summary>
+    public void Show(string owner, VerificationReport verification)
+    {
+        foreach (var line in verification.Describe(owner))
+        {
+            (isJson ? terminal.Error : terminal.Output).WriteLine(Users.SourceFiles.Visible(line));
         }
     }
 

@@ -10,11 +10,6 @@ namespace MailCluster.Import.Passes;
 /// <exception cref="CommandException">Thrown by any method if the node refuses or does not answer.</exception>
 internal sealed class PassClient(AdminClient client, TimeProvider time, string mailbox)
 {
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(1);
-
-    /// <summary>How long temporary failures are retried. This is long enough for a node to restart.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
-
     private readonly string _path = $"mailboxes/{AdminClient.Escape(mailbox)}";
 
     public Task<PassFolders> ListFoldersAsync(CancellationToken cancellationToken) => AskAsync(
@@ -118,18 +113,6 @@ internal sealed class PassClient(AdminClient client, TimeProvider time, string m
     private Task<T> GetAsync<T>(string what, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         AskAsync(() => client.GetAsync($"{_path}/pass/{what}", type, cancellationToken), cancellationToken);
 
-    private async Task<T> AskAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken)
-    {
-        for (var since = time.GetTimestamp(); ;)
-        {
-            try
-            {
-                return await ask();
-            }
-            catch (CommandException temporary) when (temporary.MayPass && time.GetElapsedTime(since) < Timeout)
-            {
-                await Task.Delay(Wait, time, cancellationToken);
-            }
-        }
-    }
+    private Task<T> AskAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken) =>
+        NodeRetry.RunAsync(ask, time, cancellationToken);
 }

@@ -50,6 +50,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
             {"users":[{"address":"cy@json.test","password":"{PLAIN}x","suspended":false,"line":1}],"tenant":"json.test",
              "aliases":[{"address":"all@json.test","targets":["ann@json.test"],"line":2}],"dryRun":true}
             """),
+        ("POST", $"mailboxes/{Ann}/inventory/digests", """{"numbers":[1],"content":true}"""),
         ("POST", $"mailboxes/{Ann}/messages/known", """{"keys":["a"]}"""),
         ("POST", $"mailboxes/{Ann}/folders", """{"folders":[{"name":"A","specialUse":"x","isSubscribed":true}]}"""),
         ("POST", $"mailboxes/{Ann}/folders/ended", """{"folders":[1]}"""),

@@ -129,6 +129,9 @@ internal static class RoleTable
         {
             ContentType = "multipart/mixed; boundary=b",
         },
+        new("GET mailboxes/{address}/inventory", Who.Host),
+        new("GET mailboxes/{address}/inventory/messages", Who.Host),
+        new("POST mailboxes/{address}/inventory/digests", Who.Host, null, """{"numbers":[1]}"""),
         new("POST mailboxes/{address}/messages/known", Who.Host, null, """{"keys":[]}"""),
         new("POST mailboxes/{address}/folders", Who.Host, "mailbox.folders", """{"folders":[{"name":"A"}]}"""),
         new("POST mailboxes/{address}/folders/ended", Who.Host, "mailbox.upload-end", """{"folders":[]}"""),

@@ -1,0 +1,54 @@
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Import.Verification;
+
+/// <summary>Finds the folder here that corresponds to each folder of the source. Several can share one.</summary>
+internal static class FolderMatching
+{
+    /// <summary>Tries the name, a unique UIDVALIDITY, the special use, and then most of the messages.</summary>
+    public static Dictionary<InventoryFolder, InventoryFolder> Of(Inventory source, Inventory here)
+    {
+        Dictionary<InventoryFolder, InventoryFolder> targets = [];
+        HashSet<InventoryFolder> taken = [];
+        var byName = here.Folders.ToLookup(static folder => FolderName.Normalize(folder.Name));
+        Match(folder => byName[folder.Name]);
+
+        var theirs = source.Folders.ToLookup(static folder => folder.UidValidity);
+        foreach (var folder in source.Folders.Where(folder => !targets.ContainsKey(folder)))
+        {
+            // Dovecot can show the same folders under a second prefix (alias_for).
+            folder.IsVirtual |= theirs[folder.UidValidity].Any(other => other.Name == folder.NameInNamespace);
+        }
+
+        var ours = here.Folders.ToLookup(static folder => folder.UidValidity);
+        Match(folder => theirs[folder.UidValidity].Count() == 1 && ours[folder.UidValidity].Count() == 1
+            && ForeignUid.IsUsual(new(folder.UidValidity)) ? ours[folder.UidValidity].Where(IsFree) : []);
+        Match(folder => folder.SpecialUse is null ? [] : here.Folders.Where(other => HaveSameUse(folder, other)));
+
+        var places = here.Messages.Where(each => each.Digest is not null && IsFree(each.Folder))
+            .Select(static each => (each.Digest!.Header, each.Folder)).Distinct()
+            .ToLookup(static each => each.Header, static each => each.Folder);
+        var headers = source.Messages.Where(each => each.Digest is not null && !targets.ContainsKey(each.Folder))
+            .ToLookup(static each => each.Folder, static each => each.Digest!.Header);
+        Match(folder => headers[folder].SelectMany(header => places[header]).Where(IsFree)
+            .CountBy(static other => other).Where(shared => shared.Value * 2 > headers[folder].Count())
+            .Select(static shared => shared.Key));
+        return targets;
+
+        bool IsFree(InventoryFolder folder) => !taken.Contains(folder);
+
+        void Match(Func<InventoryFolder, IEnumerable<InventoryFolder>> candidates)
+        {
+            foreach (var folder in source.Folders.Where(folder => !folder.IsVirtual && !targets.ContainsKey(folder)))
+            {
+                if (candidates(folder).FirstOrDefault() is { } target)
+                {
+                    taken.Add(targets[folder] = target);
+                }
+            }
+        }
+    }
+
+    public static bool HaveSameUse(InventoryFolder one, InventoryFolder other) =>
+        one.SpecialUse?.Equals(other.SpecialUse, StringComparison.OrdinalIgnoreCase) == true;
+}

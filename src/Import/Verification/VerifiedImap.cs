@@ -1,0 +1,21 @@
+using MailCluster.Import.Imap;
+
+namespace MailCluster.Import.Verification;
+
+/// <summary>A running IMAP server. IMAP cannot list users, so only those of "--list" can be missed here.</summary>
+/// <param name="sieve">If null, scripts are not compared.</param>
+internal sealed class VerifiedImap(
+    Func<string, (string User, string Password)> loginOf, Func<string, string, ImapAccount> connect, ImapServer? sieve,
+    IEnumerable<string> listedMailboxes) : IVerifiedSource
+{
+    public IInventoryReader Open(string address)
+    {
+        var (user, password) = loginOf(address);
+        return new ImapInventory(
+            connect(user, password),
+            sieve is null ? null : cancel => ManageSieveSource.ReadAsync(sieve, user, password, cancel));
+    }
+
+    public Task<List<Difference>> CompareUsersAsync(MoveScope scope, CancellationToken cancel) =>
+        Task.FromResult(scope.FindMissing(listedMailboxes, "It is in --list").ToList());
+}

@@ -1,0 +1,250 @@
+using System.IO.Compression;
+using System.Text.Json.Nodes;
+using MailCluster.Frontend.Tests.Management;
+using MailKit;
+using Xunit;
+using static System.FormattableString;
+
+namespace MailCluster.Frontend.Tests.Import;
+
+[Collection(nameof(SqliteNode))]
+public sealed class SqliteVerifyTests(SqliteNode node) : VerifySuite(node);
+
+[Collection(nameof(PostgresNode))]
+public sealed class PostgresVerifyTests(PostgresNode node) : VerifySuite(node);
+
+/// <summary>Moves a Maildir, plants differences on either side, and requires that exactly those are reported.</summary>
+public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
+{
+    private readonly string _all = node.NewPath();
+    private readonly string _cache = node.NewPath();
+    private string _domain = "";
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    private string Ann => $"ann@{_domain}";
+
+    private string Root => $"{_all}/ann/Maildir";
+
+    private string Source => $"--maildir {_all}/%n/Maildir --cache {_cache}";
+
+    public async ValueTask InitializeAsync()
+    {
+        _domain = await node.AddTenantAsync();
+        Folder("", 0, "one", "two", "twin", "twin", "five");
+        Folder(".Work", 1, "plan", "bill");
+        Write("subscriptions", "V\t2\n\nWork\n");
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return ValueTask.CompletedTask;
+    }
+
+    [Theory]
+    [InlineData("--finish")]
+    [InlineData("--finish --mirror --content")]
+    public async Task An_ordinary_move_of_a_working_user_has_no_unexplained_difference(string last)
+    {
+        await node.AppendAsync(Ann, "Sent", ["written here"]);
+        Folder(".Gesendet", 2, "answer");
+        Folder(@".B&APw-ro.a\2eb", 3, "twin");
+        Write("new/6.old,W=1", "From x Fri Jul  8 12:08:34 2011\nSubject: no line end\n\nlast");
+        Write("cur/7.old;2,PSa", $"Subject: {new string('x', 9000)}\r\n\r\n{new string('y', 200_000)}\r\n");
+        Write("cur/8.old:2,", "no header at all\n");
+        Write("dovecot-keywords", "0 $Label1\n");
+        Write("tmp/9.old", "Subject: incomplete");
+        Script("rules", "keep;\n", isActive: true);
+        using (var packed = new GZipStream(File.Create($"{Root}/cur/10.old:2,S"), CompressionLevel.Fastest))
+        {
+            packed.Write("Subject: packed\n\ntext\n"u8);
+        }
+
+        await HoldAndRunAsync();
+        Assert.Empty(await VerifyAsync("--content"));
+        File.Delete($"{Root}/cur/3.old:2,");
+        File.Move($"{Root}/cur/1.old:2,", $"{Root}/cur/1.old:2,RS");
+        File.Move($"{Root}/cur/2.old:2,", $"{Root}/.Work/cur/3.old:2,");
+        Directory.Move($"{Root}/.Work", $"{Root}/.Office");
+
+        Assert.Contains("is finished", await node.OkAsync($"move run {Ann} {Source} {last}"), StringComparison.Ordinal);
+        await node.AppendAsync(Ann, "Office", ["arrived here"]);
+        Assert.Contains(
+            "explained: messages Office: 1 are only here. They arrived here.",
+            await node.OkAsync($"move verify {Ann} {Source}"), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(_cache));
+    }
+
+    [Fact]
+    public async Task Each_kind_of_difference_in_the_messages_is_reported()
+    {
+        await HoldAndRunAsync();
+        Write("cur/1.old:2,", Text("one") + "more\n");
+        Write("cur/2.old:2,", Text("owt"));
+        Write("cur/5.old:2,", Text("five").Replace("text", "txet", StringComparison.Ordinal));
+        Write("cur/6.old:2,S", Text("twin"));
+        Write("cur/7.old:2,", "");
+        File.Move($"{Root}/cur/3.old:2,", $"{Root}/cur/3.old:2,F");
+        File.Move($"{Root}/.Work/cur/1.old:2,", $"{Root}/new/8.old");
+        File.Delete($"{Root}/.Work/cur/2.old:2,");
+
+        var found = await VerifyAsync();
+
+        Assert.Equal(
+            [
+                "different flags INBOX, cur/3.old:2,F", "different message INBOX, cur/1.old:2,",
+                "different message INBOX, cur/2.old:2,", "different message INBOX, new/8.old",
+                "missing message INBOX, cur/6.old:2,S", "unreadable message INBOX, cur/7.old:2,",
+            ],
+            found);
+        Assert.Equal(
+            ["different message INBOX, cur/5.old:2,", "extra message Work, UID 2"],
+            (await VerifyAsync("--content", "--mirror")).Except(found));
+    }
+
+    [Fact]
+    public async Task Each_kind_of_difference_beside_the_messages_is_reported()
+    {
+        Script("rules", "keep;\n", isActive: false);
+        Script("away", "keep;\n", isActive: false);
+        Folder(".Old", 2);
+        await HoldAndRunAsync();
+        Script("rules", "discard;\n", isActive: false);
+        Script("away", "keep;\n", isActive: true);
+        Script("fresh", "keep;\n", isActive: false);
+        Folder(".Work/.Nested", 3);
+        Directory.Move($"{Root}/.Old", $"{Root}/.Renamed");
+        Write("subscriptions", "");
+        Write("saved/2019", $"From x Fri Jul  8 12:08:34 2011\n{Text("mbox")}");
+        Write("cur/inner/9.old:2,S", Text("misplaced"));
+        Write("dovecot-attributes", "priv/g1/comment\nnote\npriv/g1/vendor/vendor.dovecot/pvt/x\n1\n");
+        File.CreateSymbolicLink($"{Root}/.Contracts", $"{_all}/unmounted");
+        File.CreateSymbolicLink($"{Root}/.Loop", ".Loop");
+        File.CreateSymbolicLink($"{Root}/.Alias", ".Work");
+        File.CreateSymbolicLink($"{Root}/up", "..");
+
+        Assert.Equal(
+            [
+                "different folder Renamed", "different script away", "different script rules",
+                "different subscription Work", "missing file cur/inner/9.old:2,S", "missing file saved/2019",
+                "missing folder Work/Nested", "missing metadata Work /private/comment", "missing script fresh",
+                "unreadable link .Contracts", "unreadable link .Loop",
+            ],
+            await VerifyAsync());
+    }
+
+    [Fact]
+    public async Task A_mailbox_with_one_message_doubled_and_one_lost_is_switched_only_on_request()
+    {
+        await node.OkAsync($"move run {Ann} {Source}");
+        using (var client = await node.LogInAsync(Ann))
+        {
+            var inbox = client.Inbox!;
+            await inbox.OpenAsync(FolderAccess.ReadWrite, Cancelled);
+            await inbox.CopyToAsync(new UniqueId(1), inbox, Cancelled);
+            await inbox.AddFlagsAsync(new UniqueId(2), MessageFlags.Deleted, true, Cancelled);
+            await inbox.ExpungeAsync(Cancelled);
+        }
+
+        await node.OkAsync($"move hold {Ann} --force");
+        var refused = await node.RunAsync($"move run {Ann} {Source} --finish");
+
+        Assert.Equal(1, refused.Code);
+        Assert.Contains("missing: message INBOX, cur/2.old", refused.Output, StringComparison.Ordinal);
+        Assert.Contains("doubled: message INBOX, UID", refused.Output, StringComparison.Ordinal);
+        Assert.Contains("\theld\t", await node.OkAsync($"move status {Ann}"), StringComparison.Ordinal);
+        Write("cur/7.old:2,", "");
+        Assert.Equal(3, (int)(await FinishAsync("--accept-differences"))["unexplained"]!);
+    }
+
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 16)]
+    public async Task The_last_pass_reads_only_new_messages_unless_the_cache_is_damaged(bool isDamaged, int read)
+    {
+        await HoldAndRunAsync();
+        Write("new/6.old", Text("late"));
+        File.Move($"{Root}/cur/1.old:2,", $"{Root}/cur/1.old:2,S");
+        Array.ForEach(isDamaged ? Directory.GetFiles(_cache) : [], static file => File.WriteAllText(file, "a b c\n"));
+
+        Assert.Equal(read, (int)(await FinishAsync())["messagesRead"]!);
+    }
+
+    [Fact]
+    public async Task A_user_who_exists_on_one_side_only_is_reported()
+    {
+        await HoldAndRunAsync();
+        Directory.CreateDirectory($"{_all}/forgotten/Maildir/cur");
+        Directory.CreateDirectory($"{_all}/lost+found");
+
+        Assert.Equal(
+            [$"missing user forgotten@{_domain}", $"unreadable mailbox bob@{_domain}"],
+            await VerifyAsync("--tenant", _domain));
+        await node.OkAsync($"move hold bob@{_domain}");
+        await node.OkAsync($"move finish bob@{_domain}");
+        await node.RefusedAsync("users or their domains differ", $"move run {_domain} {Source} --finish");
+        await node.OkAsync($"move run {_domain} {Source} --finish --accept-differences");
+    }
+
+    private static string Text(string subject) => $"Message-ID: <same@old.test>\nSubject: {subject}\n\ntext\n";
+
+    private async Task HoldAndRunAsync()
+    {
+        await node.OkAsync($"move hold {Ann} --force");
+        await node.OkAsync($"move run {Ann} {Source}");
+    }
+
+    private async Task<JsonNode> FinishAsync(params string[] options)
+    {
+        var run = await node.RunAsync($"move run {Ann} {Source} --finish --json", options);
+        var mailbox = JsonNode.Parse(run.Output)![0]!;
+        Assert.Equal((0, "finished"), (run.Code, (string?)mailbox["state"]));
+        return mailbox["verification"]!;
+    }
+
+    /// <summary>Returns the unexplained differences.</summary>
+    private async Task<string[]> VerifyAsync(params string[] options)
+    {
+        var run = await node.RunAsync($"move verify {Ann} {Source} --json", options);
+        var result = JsonNode.Parse(run.Output)!;
+        string[] found =
+        [
+            .. result["mailboxes"]!.AsArray().Select(static each => each!["verification"]).Append(result["users"])
+                .SelectMany(static each => each!["differences"]!.AsArray())
+                .Where(static each => each!["explanation"] is null)
+                .Select(static each => $"{each!["kind"]} {each["item"]} {each["name"]}").Order(StringComparer.Ordinal),
+        ];
+        Assert.Equal((Math.Sign(found.Length), found.Length), (run.Code, (int)result["unexplained"]!));
+        return found;
+    }
+
+    private void Write(string name, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName($"{Root}/{name}")!);
+        File.WriteAllText($"{Root}/{name}", text);
+    }
+
+    private void Script(string name, string text, bool isActive)
+    {
+        Write($"../sieve/{name}.sieve", text);
+        if (isActive)
+        {
+            File.CreateSymbolicLink($"{Root}/../.dovecot.sieve", $"sieve/{name}.sieve");
+        }
+    }
+
+    private void Folder(string name, int number, params string[] subjects)
+    {
+        Directory.CreateDirectory($"{Root}/{name}/cur");
+        Directory.CreateDirectory($"{Root}/{name}/new");
+        var list = Invariant($"3 V{1_719_400_000 + number} N{subjects.Length + 1} Gg{number}\n");
+        for (var uid = 1; uid <= subjects.Length; uid++)
+        {
+            Write(Invariant($"{name}/cur/{uid}.old:2,"), Text(subjects[uid - 1]));
+            list += Invariant($"{uid} :{uid}.old\n");
+        }
+
+        Write($"{name}/dovecot-uidlist", list);
+    }
+}
