@@ -60,6 +60,22 @@ internal sealed class ClusterComparison(AdminClient client, AdminClient source)
             all.Select(static one => new Value(Fold(one), one.Name, ""));
     }
 
+    /// <summary>Compares the aliases and other settings of a domain that both clusters have.</summary>
+    public async Task<List<Difference>> OfDomainAsync(string domain, CancellationToken cancel)
+    {
+        var tenant = await client.FindTenantAsync([domain], cancel);
+        var here = tenant is null ? null : await client.FindRosterAsync(tenant, cancel);
+        var users = (here?.Users ?? []).Where(user => DomainName.ToAscii(user.Domain) == DomainName.ToAscii(domain));
+        try
+        {
+            return (await OfSettingsAsync(OwnerKind.Domain, domain, cancel)).ConvertAll(Explainer([.. users]));
+        }
+        catch (CommandException fault) when (fault.IsNotFound)
+        {
+            return [new(Difference.Unreadable, "domain", domain, MovedDataClient.TooOld)];
+        }
+    }
+
     /// <summary>Until the last user has switched, only additions count as the tenant's own changes.</summary>
     private static Converter<Difference, Difference> Explainer(List<RosterEntry> users)
     {

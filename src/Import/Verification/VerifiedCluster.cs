@@ -22,15 +22,16 @@ internal sealed class VerifiedCluster(AdminClient client, AdminClient source, Ti
             return await new ClusterComparison(client, source).OfTenantAsync(tenant, cancel);
         }
 
-        List<Difference> missing = [];
+        List<Difference> found = [];
         foreach (var domain in scope.Domains)
         {
             var users = await source.ListAsync(
                 $"domains/{AdminClient.Escape(domain)}/users", UserJson.Default.PageUserView, cancel);
-            missing.AddRange(scope.FindMissing(
+            found.AddRange(scope.FindMissing(
                 users.Where(MoveSelection.IsIncluded).Select(static user => user.Address), "The old cluster has it"));
+            found.AddRange(await new ClusterComparison(client, source).OfDomainAsync(domain, cancel));
         }
 
-        return missing;
+        return found;
     }
 }

@@ -34,5 +34,8 @@ public sealed class ClusterVerifyTests(TwoClusters clusters)
         Has("\tmoving\t", await to.OkAsync($"move status ann@{d}"));
         (await from.LogInAsync($"ann@{d}")).Dispose();
         Has("closed for", await to.OkAsync($"{move.Command} ann@{d} --finish --accept-differences"));
+
+        await from.OkAsync($"alias add late@{d} bob@{d}");
+        Has("missing: setting aliases (late)", (await to.RunAsync(verify)).Output);
     }
 }
