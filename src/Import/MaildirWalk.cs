@@ -43,6 +43,8 @@ internal sealed class MaildirWalk
         !Directory.Exists(folder) ? "its name is not in UTF-8, or it was renamed meanwhile"
         : new DirectoryInfo(folder).LinkTarget is not null && File.Exists(Path.Combine(folder, "dovecot-shared"))
             ? "it is a link to a shared folder. Import it with its owner, or as a public folder"
+        : new DirectoryInfo(folder).LinkTarget is not null && !Directory.EnumerateFileSystemEntries(folder).Any()
+            ? "it is a link to an empty directory, perhaps to a disk that is not mounted"
         : level >= DepthMax ? $"it is more than {DepthMax} levels deep"
         : isDotted && level > 0 ? "it starts with a dot but is not at the top of the Maildir"
         : isDotted && !IsFolder(folder) && Directory.EnumerateFileSystemEntries(folder).Any()

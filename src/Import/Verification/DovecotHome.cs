@@ -39,10 +39,29 @@ internal sealed class DovecotHome(string maildir, Inventory inventory)
         index > 0 && part.Length > 0 && "01trn".IndexOf(part[0], StringComparison.Ordinal) is >= 0 and var at
             ? "\0\u0001\t\r\n"[at] + part[1..] : part));
 
+    /// <summary>Dovecot can be told to give the link to the active script another name, such as ".sieve".</summary>
+    private string FindActive(string home)
+    {
+        var usual = Path.Combine(home, ".dovecot.sieve");
+        if (Path.Exists(usual) || !Directory.Exists(home))
+        {
+            return usual;
+        }
+
+        var isLink = Directory.GetFiles(home, "*.sieve", new EnumerationOptions { AttributesToSkip = 0 })
+            .Order(StringComparer.Ordinal).ToLookup(static file => new FileInfo(file).LinkTarget is not null);
+        foreach (var other in isLink[false])
+        {
+            inventory.AddLeftOut("script", other, "Dovecot does not use this place by default, so it is not imported.");
+        }
+
+        return isLink[true].FirstOrDefault(usual);
+    }
+
     private List<InventoryScript> ScriptsIn(string home)
     {
         // The link may be absolute, and so lead to the old server. Its last two levels name the script.
-        var active = Path.Combine(home, ".dovecot.sieve");
+        var active = FindActive(home);
         var link = Directory.Exists(home) ? new FileInfo(active).LinkTarget : null;
         List<InventoryScript> scripts =
         [
@@ -77,6 +96,7 @@ internal sealed class DovecotHome(string maildir, Inventory inventory)
 
     private void ReadMetadata(string file, List<(string? Guid, string Folder)> guids)
     {
+        inventory.ShowsMetadata |= File.Exists(file);
         var lines = MaildirTree.HasContent(file) ? File.ReadAllText(file, Encoding.Latin1).Split('\n') : [];
         foreach (var pair in lines.Chunk(2).Where(static pair => pair.Length == 2))
         {

@@ -151,7 +151,9 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
     {
         try
         {
-            foreach (var (name, value) in (await account.ReadMetadataAsync(folder?.Path, cancel))?.Entries ?? [])
+            var found = await account.ReadMetadataAsync(folder?.Path, cancel);
+            inventory.ShowsMetadata |= folder is not null && found is not null;
+            foreach (var (name, value) in found?.Entries ?? [])
             {
                 if (value is not null && Inventory.IsUserMetadata(name, folder is null))
                 {

@@ -46,6 +46,7 @@ internal sealed class ImapNamespaces(ImapClient client)
 
         Array.ForEach(_foreign, space => Inventory.AddLeftOut(
             "namespace", $"\"{space.Path}\"", "It has public folders or those of other users, which move separately."));
+        NameUnselectable(found);
         found = [.. found.DistinctBy(static folder => folder.FullName).Where(IsOwn)];
         var names = found.ConvertAll(NameOf);
         foreach (var folder in found.OrderBy(KindOf).ThenBy(static folder => folder.FullName, StringComparer.Ordinal))
@@ -78,6 +79,17 @@ internal sealed class ImapNamespaces(ImapClient client)
         .Where(space => $"{folder.FullName}{space.DirectorySeparator}"
             .StartsWith($"{space.Path}{space.DirectorySeparator}", StringComparison.Ordinal))
         .Select(static space => space.Path.Length).DefaultIfEmpty().Max();
+
+    /// <summary>Such a name is either left over from deleted subfolders, or a folder that cannot be read.</summary>
+    private void NameUnselectable(List<IMailFolder> found)
+    {
+        var parents = found.Select(static each => each.ParentFolder?.FullName).ToHashSet();
+        foreach (var folder in found.Where(each => each.Attributes.HasFlag(FolderAttributes.NoSelect)
+            && !parents.Contains(each.FullName) && DepthIn(_personal, each) >= DepthIn(_foreign, each)))
+        {
+            Inventory.AddLeftOut("folder", folder.FullName, "The old server says that it cannot be opened.");
+        }
+    }
 
     private bool IsOwn(IMailFolder folder) => folder == client.Inbox
         || ((folder.Attributes & (FolderAttributes.NoSelect | FolderAttributes.NonExistent)) == 0

@@ -30,6 +30,9 @@ internal sealed class Inventory
 
     public List<InventoryMetadata> Metadata { get; } = [];
 
+    /// <summary>False if the side may have metadata that it does not show.</summary>
+    public bool ShowsMetadata { get; set; }
+
     /// <summary>The things that could not be listed, or that do not belong to the mailbox.</summary>
     public List<Difference> Findings { get; } = [];
 

@@ -28,7 +28,7 @@ internal sealed class MailboxComparison(Inventory source, Inventory here, Compar
     [
         .. source.Findings, .. OfFolders(), .. OfSubscriptions(), .. OfScripts(), .. OfMetadata(),
         .. Unreadable(source, "At the source"), .. Unreadable(here, "Here"), .. OfMissing(), .. OfPairs(),
-        .. OfSurplus(),
+        .. OfSurplus(), .. OfSurplusMetadata(),
     ];
 
     private static IEnumerable<Difference> Unreadable(Inventory side, string where) => side.Messages
@@ -111,6 +111,22 @@ internal sealed class MailboxComparison(Inventory source, Inventory here, Compar
             where digest != entry.Digest
             select digest is null ? new Difference(Difference.Missing, "metadata", name, NotHere)
                 : Different("metadata", name, "Its value differs.", rules.ByUser);
+    }
+
+    /// <summary>An IMAP server may not list all entries that belong to no folder.</summary>
+    private IEnumerable<Difference> OfSurplusMetadata()
+    {
+        var names = Matching.Targets.ToLookup(static pair => pair.Value.Name, static pair => pair.Key.Name);
+        var theirs = source.Metadata.Select(static each => (each.Folder, each.Name)).ToHashSet();
+        return
+            from entry in here.Metadata
+            where source.ShowsMetadata && Inventory.IsUserMetadata(entry.Name, entry.Folder.Length == 0)
+                && (entry.Folder.Length == 0 ? !source.IsReported : names.Contains(entry.Folder))
+                && !names[entry.Folder].DefaultIfEmpty("").Any(folder => theirs.Contains((folder, entry.Name)))
+            select new Difference(Difference.Extra, "metadata", $"{entry.Folder} {entry.Name}".TrimStart(), NotThere)
+            {
+                Explanation = here.HasLoggedIn ? "The user has worked here, and may have set it." : rules.ByUser,
+            };
     }
 
     private IEnumerable<Difference> OfMissing()

@@ -101,6 +101,13 @@ internal sealed class MaildirTree(string root, Inventory inventory)
         if (!_visited.Add(real) || _real.StartsWith(real.TrimEnd('/') + '/', StringComparison.Ordinal))
         {
             inventory.AddLeftOut("directory", below, "It is a link to this Maildir, or to one of its folders.");
+
+            // A folder is also another name for one if only its "cur" is a link.
+            if (parent.Length > 0 && Path.GetFileName(below) == "cur" && Folders.GetValueOrDefault(parent) is [])
+            {
+                Folders.Remove(parent);
+            }
+
             return;
         }
 
@@ -114,6 +121,10 @@ internal sealed class MaildirTree(string root, Inventory inventory)
         if (IsFolder(path))
         {
             Folders[below] = [];
+        }
+        else if (place is not ("cur" or "new" or "tmp") && !Directory.EnumerateFileSystemEntries(path).Any())
+        {
+            InspectEmpty(below, isLink);
         }
 
         foreach (var entry in new DirectoryInfo(path).GetFileSystemInfos()
@@ -131,6 +142,21 @@ internal sealed class MaildirTree(string root, Inventory inventory)
             {
                 Inspect(file, Path.Combine(below, file.Name), place);
             }
+        }
+    }
+
+    /// <summary>An empty directory with a folder's name may be the mount point of a missing disk.</summary>
+    private void InspectEmpty(string below, bool isLink)
+    {
+        var hasFolderName = below.StartsWith('.') && !below.Contains('/', StringComparison.Ordinal)
+            && !below.StartsWith(".dovecot", StringComparison.Ordinal);
+        if (hasFolderName && isLink)
+        {
+            inventory.AddUnreadable("link", below, "It leads to an empty directory. Its disk may not be mounted.");
+        }
+        else if (hasFolderName || isLink)
+        {
+            inventory.AddLeftOut("directory", below, "It is empty. If it is a mount point, mount its disk.");
         }
     }
 

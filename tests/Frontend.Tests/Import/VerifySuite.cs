@@ -135,6 +135,23 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_empty_mount_point_an_unusual_active_link_and_removed_metadata_are_reported()
+    {
+        Script("rules", "keep;\n", isActive: false);
+        File.CreateSymbolicLink($"{Root}/../.sieve", "sieve/rules.sieve");
+        File.CreateSymbolicLink($"{Root}/.Contracts", Directory.CreateDirectory($"{_all}/disk").FullName);
+        Directory.CreateDirectory($"{Root}/.Alias");
+        File.CreateSymbolicLink($"{Root}/.Alias/cur", "../.Work/cur");
+        Write("dovecot-attributes", "priv/g1/comment\nstays\nshared/g1/comment\ngoes\n");
+        await HoldAndRunAsync();
+        Write("dovecot-attributes", "priv/g1/comment\nstays\n");
+
+        Assert.Equal(
+            ["different script rules", "extra metadata Work /shared/comment", "unreadable link .Contracts"],
+            await VerifyAsync());
+    }
+
+    [Fact]
     public async Task A_mailbox_with_one_message_doubled_and_one_lost_is_switched_only_on_request()
     {
         await node.OkAsync($"move run {Ann} {Source}");
