@@ -30,7 +30,9 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
     {
         var spaces = await account.AskAsync(client => new ImapNamespaces(client).ListAsync(cancel), cancel);
         var inventory = spaces.Inventory;
-        foreach (var folder in inventory.Folders)
+
+        // On Gmail, Starred and Important show parts of All Mail, which must be visible.
+        foreach (var folder in inventory.Folders.Where(each => !(spaces.IsGmail && each.IsVirtual)))
         {
             try
             {

@@ -132,7 +132,6 @@ public sealed class OAuthImportTests(ImportNode node) : IClassFixture<ImportNode
         old.Folders.Remove("[Gmail]/All Mail");
         Assert.Contains("Skipped the deletions", Run(1, "--mirror", "--yes"), StringComparison.Ordinal);
         old.Folders["[Gmail]/All Mail"] = ("\\All", [1, 2, 3, 4, 6]);
-        old.Folders["[Gmail]/Important"] = ("\\Important", [1]);
         old.Folders["INBOX"] = ("", [1, 6]);
         old.AtAllMail = () => old.Folders["INBOX"] = ("", []);
         Assert.Contains("Skipped the end of the move", Run(1, "--finish"), StringComparison.Ordinal);
