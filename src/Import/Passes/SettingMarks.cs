@@ -1,4 +1,3 @@
-using MailCluster.Admin.Passes;
 
 namespace MailCluster.Import.Passes;
 
