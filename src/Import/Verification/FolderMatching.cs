@@ -20,22 +20,25 @@ internal static class FolderMatching
             folder.IsVirtual |= theirs[folder.UidValidity].Any(other => other.Name == folder.NameInNamespace);
         }
 
-        var ours = here.Folders.ToLookup(static folder => folder.UidValidity);
-        Match(folder => theirs[folder.UidValidity].Count() == 1 && ours[folder.UidValidity].Count() == 1
-            && ForeignUid.IsUsual(new(folder.UidValidity)) ? ours[folder.UidValidity].Where(IsFree) : []);
-        Match(folder => folder.SpecialUse is null ? [] : here.Folders.Where(other => HaveSameUse(folder, other)));
-
+        var headers = source.Messages.Where(each => each.Digest is not null && !targets.ContainsKey(each.Folder))
+            .ToLookup(static each => each.Folder, static each => each.Digest!.Header);
         var places = here.Messages.Where(each => each.Digest is not null && IsFree(each.Folder))
             .Select(static each => (each.Digest!.Header, each.Folder)).Distinct()
             .ToLookup(static each => each.Header, static each => each.Folder);
-        var headers = source.Messages.Where(each => each.Digest is not null && !targets.ContainsKey(each.Folder))
-            .ToLookup(static each => each.Folder, static each => each.Digest!.Header);
+        var ours = here.Folders.ToLookup(static folder => folder.UidValidity);
+        Match(folder => theirs[folder.UidValidity].Count() == 1 && ours[folder.UidValidity].ToArray() is [var only]
+            && ForeignUid.IsUsual(new(folder.UidValidity)) && IsFree(only) && AreRelated(folder, only) ? [only] : []);
+        Match(folder => folder.SpecialUse is null ? [] : here.Folders.Where(other => HaveSameUse(folder, other)));
         Match(folder => headers[folder].SelectMany(header => places[header]).Where(IsFree)
             .CountBy(static other => other).Where(shared => shared.Value * 2 > headers[folder].Count())
             .Select(static shared => shared.Key));
         return targets;
 
         bool IsFree(InventoryFolder folder) => !taken.Contains(folder);
+
+        // Both servers take UIDVALIDITY from the clock, so folders that are created in the same second share it.
+        bool AreRelated(InventoryFolder folder, InventoryFolder other) => headers.Contains(folder)
+            ? headers[folder].Any(header => places[header].Contains(other)) : other.SpecialUse is null;
 
         void Match(Func<InventoryFolder, IEnumerable<InventoryFolder>> candidates)
         {

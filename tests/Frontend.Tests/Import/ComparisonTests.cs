@@ -65,6 +65,23 @@ public sealed class ComparisonTests
         Assert.Equal(missing, new MailboxComparison(theirs, Inbox(1, _ => 9), new()).Find().Count());
     }
 
+    [Theory]
+    [InlineData(true, "different")]
+    [InlineData(false, "missing")]
+    public void The_same_UIDVALIDITY_shows_a_rename_only_with_a_shared_message(bool sharesOne, string kind)
+    {
+        var (theirs, ours) = (Inbox(0, _ => 9), Inbox(0, _ => 9));
+        theirs.Folders.Add(new("2019", "") { UidValidity = 1_700_000_000 });
+        ours.Folders.Add(new("Other", "") { UidValidity = 1_700_000_000 });
+        theirs.Messages.Add(new(theirs.Folders[1], 1, "") { Digest = new("a", 9, null) });
+        theirs.Messages.Add(new(theirs.Folders[1], 2, "") { Digest = new("b", 9, null) });
+        ours.Messages.Add(new(ours.Folders[1], 1, "") { Digest = new(sharesOne ? "a" : "c", 9, null) });
+
+        var found = new MailboxComparison(theirs, ours, new()).Find();
+
+        Assert.Equal(kind, Assert.Single(found, each => each.Item == "folder").Kind);
+    }
+
     [Fact]
     public void A_digest_depends_on_neither_line_ends_nor_the_size_of_the_pieces()
     {
