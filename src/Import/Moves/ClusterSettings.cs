@@ -6,7 +6,7 @@ using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Import.Moves;
 
-/// <summary>What has been carried from the old cluster, and what has not. The texts have no secrets.</summary>
+/// <summary>Lists the old cluster's carried and failed changes. The texts have no secrets.</summary>
 internal sealed class ClusterNotes
 {
     public List<string> Done { get; } = [];

@@ -53,7 +53,7 @@ internal sealed class SourceClaims(PassClient node, ImportReport report, Cancell
         var owner = await FindOwnerAsync(keys, inbox);
         if (!owner.Refuses && !report.DryRun)
         {
-            // Of two commands that run at the same time, at least one sees the other's marks.
+            // If two commands run at the same time, at least one sees the other's marks.
             await node.WriteAsync(keys.Select(static key => new ChangedMark(key, "claim")), cancellationToken);
             owner = await FindOwnerAsync(keys, inbox);
             await node.WriteAsync(

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace MailCluster.Shared.Learning;
 
 /// <summary>
-/// What the lessons say apart from the weights: the reputation of proved domains, the languages in which the host has
+/// Holds the model's data besides its weights: the reputation of proved domains, the languages in which the host has
 /// seen enough wanted mail, and each tenant's corrections (decision 83).
 /// </summary>
 internal sealed class JunkContext

@@ -14,7 +14,7 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
 
     public const int RecipientsMax = 1000;
 
-    /// <summary>What was wrong with the addresses that the program gave.</summary>
+    /// <summary>The errors in the addresses that the program gave.</summary>
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
     /// <summary>Completes the addresses and the header, and removes Bcc (RFC 6409 §8, RFC 5322 §3.6.3).</summary>
