@@ -85,7 +85,8 @@ internal static class FolderPairing
                 .CountBy(static mark => mark.Note!.Folder).ToDictionary();
             return free.Values.FirstOrDefault(link => link.Folder != FolderId.Inbox.Value
                 && link.UidValidity == validity
-                && (isUnique || shared.GetValueOrDefault(link.Folder) * 2 > sizes.GetValueOrDefault(link.Folder)));
+                && (isUnique || link.Folder == folder.RecognizedAs
+                    || shared.GetValueOrDefault(link.Folder) * 2 > sizes.GetValueOrDefault(link.Folder)));
         }
     }
 }

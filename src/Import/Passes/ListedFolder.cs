@@ -14,6 +14,9 @@ internal sealed class ListedFolder(SourceFolder folder, IReadOnlyList<SourceMess
     /// <summary>The note of the last pass on this folder, perhaps under another name.</summary>
     public FolderNote? Link { get; set; }
 
+    /// <summary>The number of the folder here that got its mail by another way, if this pass found one.</summary>
+    public int? RecognizedAs { get; set; }
+
     /// <summary>The folder here that gets the messages. Null if it was deleted here and there is no new mail.</summary>
     public PassFolder? Target { get; set; }
 

@@ -11,7 +11,7 @@ internal sealed class UnknownMessage(ListedFolder folder, SourceMessage message,
 
     public SourceMessage Message => message;
 
-    public PassFolder? Home => home;
+    public PassFolder? Home { get; set; } = home;
 
     public long Date => message.Origin.InternalDate.ToUnixTimeSeconds();
 
@@ -29,7 +29,7 @@ internal sealed class UnknownMessage(ListedFolder folder, SourceMessage message,
 
     public Candidate? Match { get; private set; }
 
-    public bool IsAtHome => Match is not null && Match.State.Folder == home?.Number;
+    public bool IsAtHome => Match is not null && Match.State.Folder == Home?.Number;
 
     public void Pair(Candidate candidate) => (Match, candidate.IsMatched) = (candidate, true);
 }

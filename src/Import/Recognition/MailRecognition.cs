@@ -19,8 +19,8 @@ internal sealed class MailRecognition(
     /// <exception cref="FolderFault">A folder cannot be read, so it is unknown which messages are new.</exception>
     public async Task<string[]> RunAsync(List<MarkView> marks)
     {
-        var homes = FolderHomes.Find(listed, history, here.Folders);
-        var (known, unknown) = Divide(homes);
+        var homes = new FolderHomes(listed, history, here.Folders);
+        var (known, unknown) = Divide(homes.ByFolder);
         if (!unknown.Exists(each => history.IsNew(each.Message))
             && known.TrueForAll(each => each.Mark.Note!.Source == history.Source))
         {
@@ -32,8 +32,9 @@ internal sealed class MailRecognition(
             .OrderBy(mark => mark.Note!.Source != history.Source).ToLookup(static mark => mark.Number);
         var candidates = await ListCandidatesAsync(known, free);
         await _matcher.MatchAsync(unknown, candidates, history.Links.All(link => link.Source != history.Source));
+        homes.ConfirmRenames(unknown, candidates);
         var kinships = Judge(known, unknown, candidates);
-        var takeover = new MarkTakeover(history, here, homes, kinships);
+        var takeover = new MarkTakeover(history, here, homes.ByFolder, kinships);
         await FindDeletedHereAsync(unknown, here.IsArriving ? [] : free[null], takeover);
         takeover.Plan(unknown, candidates, report);
         KeepUnreadableOut(unknown);

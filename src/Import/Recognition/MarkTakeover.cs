@@ -123,6 +123,7 @@ internal sealed class MarkTakeover(
         var note = new FolderNote(
             FolderNote.KeyOf(history.Source, name), history.Source, row.Number, folder.Source.UidValidity,
             here.IsArriving ? row.IsSubscribed : former?.IsSubscribed ?? folder.Folder.IsSubscribed);
+        folder.RecognizedAs = row.Number;
         Changes.Add(new(note.Key, note.ToString()));
         Changes.AddRange(former is null ? [] : [new(former.Key)]);
     }

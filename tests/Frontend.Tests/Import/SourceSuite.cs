@@ -55,6 +55,48 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(1, 3)]
+    [InlineData(1, 2)]
+    [InlineData(2, 3)]
+    [InlineData(2, 2)]
+    public async Task Another_copy_of_the_source_brings_a_rename_also_if_folders_share_a_UIDVALIDITY(
+        int ofInbox, int ofVault)
+    {
+        Write(Root, ofInbox, "ab");
+        Write($"{Root}/.Vault", ofVault, "vw");
+        Write($"{Root}/.Work", 2, "cdefg");
+        await PassAsync(Root);
+
+        // Work was renamed. Two of its messages were deleted, one was moved to the inbox, and one is new.
+        var copy = Write($"{_all}/copy", ofInbox, "abg", "copy");
+        Write($"{copy}/.Office", 2, "c--f-h", "copy");
+        var dry = await PassAsync(copy, "--mirror", "--dry-run");
+        var report = await PassAsync(copy, "--mirror", "--yes");
+
+        Assert.Equal("INBOX=3 Office=3 Vault=2", await SizesAsync(Ann));
+        Assert.All([dry, report], static each => Assert.Equal("1 5 2", Counts(each)));
+        Assert.Single(report["renamed"]!.AsArray());
+        Assert.Equal("0 0 0", Counts(await PassAsync(copy, "--mirror", "--yes")));
+    }
+
+    [Theory]
+    [InlineData("x", "INBOX=2 New=1 Vault=3")]
+    [InlineData("---x", "INBOX=2 New=1 Vault=3")]
+    [InlineData("", "INBOX=2 Vault=3")]
+    public async Task A_new_folder_with_the_UIDVALIDITY_of_an_unlisted_one_does_not_replace_it(
+        string bodies, string sizes)
+    {
+        Write($"{Write(Root, 1, "ab")}/.Vault", 2, "uvw");
+        await PassAsync(Root);
+        var copy = Write($"{_all}/copy", 1, "ab", "copy");
+        Write($"{copy}/.New", 2, bodies, "copy");
+
+        await PassAsync(copy, "--mirror", "--yes");
+
+        Assert.Equal(sizes, await SizesAsync(Ann));
+    }
+
+    [Theory]
     [InlineData("old")]
     [InlineData("other")]
     public async Task Other_mail_with_the_same_UIDs_headers_sizes_and_dates_is_added(string names)
