@@ -24,6 +24,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
+using MailCluster.Remote.Smtp;
 using MailCluster.Storage.Stores.SingleSignOn;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -47,7 +48,11 @@ internal sealed class Node(
     MailClusterOptions options, Foundation foundation, IMailStore store, ClusterNode? cluster, WebApplication app,
     IServiceCollection registrations, List<(string Binding, ListenOptions Options)> http) : IAsyncDisposable
 {
+    /// <summary>A database may take this long to commit the last replies of remote servers (invariant I15).</summary>
+    private static readonly TimeSpan LastCommitTime = TimeSpan.FromSeconds(5);
+
     private MailEdges? _edges;
+    private OutboundMail? _outbound;
     private JobRunner? _jobs;
 
     public MailClusterOptions Options => options;
@@ -125,7 +130,7 @@ internal sealed class Node(
                 foundation.Loggers, foundation.Meters, app.Lifetime.StopApplication, cancellationToken);
         }
 
-        _ = app.Services.GetRequiredService<OutboundMail>();
+        _outbound = app.Services.GetRequiredService<OutboundMail>();
         _ = app.Services.GetRequiredService<QuietCollection>();
         _jobs.Start(jobs[false]);
         app.Services.GetRequiredService<NodeStatus>().Serve();
@@ -165,6 +170,7 @@ internal sealed class Node(
             await _edges.DisposeAsync();
         }
 
+        await FinishTransfersAsync();
         if (app.Services.GetService<ActorSystem>() is { } actors)
         {
             await actors.Terminate();
@@ -173,5 +179,18 @@ internal sealed class Node(
         await app.DisposeAsync();
         await (cluster?.DisposeAsync() ?? store.DisposeAsync());
         foundation.Dispose();
+    }
+
+    /// <summary>A message is sent twice unless the remote server's 250 is recorded before the store closes.</summary>
+    private async Task FinishTransfersAsync()
+    {
+        if (_outbound?.StopAsync() is { IsCompleted: false } ended)
+        {
+            var recorded = ended.WaitAsync(
+                app.Services.GetRequiredService<SmtpClientOptions>().DrainMax + LastCommitTime,
+                app.Services.GetRequiredService<TimeProvider>());
+            await app.Services.GetRequiredService<SmtpTransport>().DisposeAsync();
+            await recorded.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 }

@@ -17,8 +17,7 @@ namespace MailCluster.Actors.Outbound;
 
 /// <summary>
 /// Sends queued copies and records each result in one write batch with its bounce or other DSN. A successful delivery
-/// is always recorded, whichever node owns the domain by then. Only the current owner can record a deferral, so a node
-/// that has lost the shard defers nothing.
+/// is always recorded, whichever node owns the domain by then. Only the current owner can record a failed attempt.
 /// </summary>
 internal sealed class OutboundDispatcher(
     IRemoteTransport transport,
@@ -30,6 +29,7 @@ internal sealed class OutboundDispatcher(
     SenderStatusCheck? standings,
     Action<ImmutableArray<SpoolRow>> committed,
     IShardHomes owners,
+    RowsInTransfer inTransfer,
     OutboundOptions options,
     TimeProvider time,
     OutboundMetrics metrics,
@@ -50,16 +50,10 @@ internal sealed class OutboundDispatcher(
     private const int CopiesMax = 1000;
     private static readonly TimeSpan FactPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The time allowed for cancelled transfers to end.</summary>
-    private static readonly TimeSpan CancelTime = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>How long a server may take to reply to the end of data (RFC 5321 §4.5.3.2.6).</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(10);
-
     private static readonly RemoteReply LocalFault =
         new(0, "4.3.0", "This server could not read or send the message; see the server log");
 
-    private readonly RowsInTransfer _inTransfer = new();
+    private static readonly TransferEnd Cancelled = new TransferEnd.NotTried(new(0, "4.3.2", "Cancelled"));
 
     /// <summary>If null, forwarded and automatic mail has no limit.</summary>
     public ForwardingBudgets? Budgets { get; init; }
@@ -113,37 +107,23 @@ internal sealed class OutboundDispatcher(
     /// <param name="rows">The rows that <see cref="AdmitAsync"/> has allowed.</param>
     public async Task<SendEnd> SendAsync(QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
-        _inTransfer.Add(rows);
+        if (!inTransfer.TryAdd(rows, out var earlier))
+        {
+            await earlier;
+            return SendEnd.Untouched.Instance;
+        }
+
         try
         {
-            return await SendNotedAsync(queue, rows, leaving);
+            // A handoff first marks the shard as moving, and then looks for rows in transfer. So none is missed.
+            var end = GuardOf(queue.Domain) is null ? Cancelled : await TryTransferAsync(queue, rows, leaving);
+            await inTransfer.ReleaseAsync(rows, end);
+            return await RecordAsync(rows, end);
         }
         finally
         {
-            _inTransfer.Remove(rows);
+            inTransfer.Remove(rows);
         }
-    }
-
-    /// <summary>
-    /// Prepares the handoff of these shards. Rows that were fully sent but have no reply yet are deferred until the
-    /// reply timeout, so that the new owner does not send them again.
-    /// </summary>
-    public async Task HandOverAsync(IReadOnlySet<int> shards)
-    {
-        if (_inTransfer.Of(shards).Count == 0)
-        {
-            return;
-        }
-
-        await Task.Delay(CancelTime, time, CancellationToken.None);
-        var next = time.GetUtcNow() + AnswerTime;
-        await Task.WhenAll(_inTransfer.Of(shards).GroupBy(static row => row.Shard).Select(rows =>
-            GuardOf(rows.First().Remote!.Queue.Domain) is { } guard
-                ? CommitAsync(guard, [
-                    .. rows.Select(row => new StoreOperation.DeferSpooled(
-                        row.Id, row.Attempts, next, "sent, waiting for the reply of the remote server")),
-                ])
-                : Task.CompletedTask));
     }
 
     /// <summary>
@@ -180,10 +160,10 @@ internal sealed class OutboundDispatcher(
         return true;
     }
 
-    private async Task<SendEnd> SendNotedAsync(
+    /// <returns>Null after a local error, which is logged.</returns>
+    private async Task<TransferEnd?> TryTransferAsync(
         QueueKey queue, ImmutableArray<SpoolRow> rows, CancellationToken leaving)
     {
-        TransferEnd end;
         try
         {
             var (sender, clearance) = (rows[0].Envelope.Sender, await senders.ClearanceOfAsync(rows[0]));
@@ -205,26 +185,33 @@ internal sealed class OutboundDispatcher(
                 transfer = transfer with { Traits = transfer.Traits | MessageTraits.Archived };
             }
 
-            end = await transport.SendAsync(transfer, leaving);
+            var end = await transport.SendAsync(transfer, leaving);
             if (sender.Length > 0 && sender != rows[0].Envelope.Sender
                 && senders.ShorterAfter(end, sender, time.GetUtcNow()) is { } shorter)
             {
                 end = await transport.SendAsync(transfer with { Sender = shorter }, leaving);
             }
+
+            return end;
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
-            return SendEnd.Untouched.Instance;
+            return Cancelled;
         }
         catch (Exception failure)
         {
-            // If the store is down, this write fails too, and the rows stay unchanged.
             SendFailed(failure, rows);
-            return await DeferAsync(rows, "", LocalFault);
+            return null;
         }
+    }
 
+    private async Task<SendEnd> RecordAsync(ImmutableArray<SpoolRow> rows, TransferEnd? end)
+    {
         switch (end)
         {
+            case null:
+                // If the store is down, this write fails too, and the rows stay unchanged.
+                return await DeferAsync(rows, "", LocalFault);
             case TransferEnd.Unreachable { IsPooled: true, MayRetry: false } ofPool:
                 return await DeferAsync(rows, ofPool.Host, ofPool.Reply);
             case TransferEnd.Unreachable unreachable:
@@ -281,7 +268,7 @@ internal sealed class OutboundDispatcher(
         // No further row is tried during the backoff, but those of users who are here need no relay host.
         await foreach (var row in features?.Rerouting.ListMisroutedAsync(domain) ?? AsyncEnumerable.Empty<SpoolRow>())
         {
-            _ = _inTransfer.Contains(row) ? [] : await RerouteAsync([row]);
+            _ = inTransfer.Contains(row) ? [] : await RerouteAsync([row]);
         }
 
         await ReportLateAsync(domain, now - options.Lifetime, SpoolMarks.None, unreachable, isOver: true);

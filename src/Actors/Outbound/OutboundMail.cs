@@ -20,7 +20,7 @@ public sealed class OutboundMail
 {
     private readonly IActorRef? _actor;
     private readonly OutboundTells _notifications;
-    private readonly OutboundDispatcher? _dispatcher;
+    private readonly RowsInTransfer _inTransfer;
 
     /// <summary>Creates the service. If outbound delivery is enabled, it starts sending the queued mail.</summary>
     /// <param name="transport">Creates the transport. It is called only if outbound delivery is enabled.</param>
@@ -55,7 +55,9 @@ public sealed class OutboundMail
         SenderStatusCheck? standings, ForwardingBudgets? budgets = null, UnbouncedMail? unbounced = null,
         TrialRestore? trial = null)
     {
+        var time = NodeSetup.Of(system).Time;
         _notifications = notifications;
+        _inTransfer = new RowsInTransfer(committer, notifications, time);
         var budget = new TransferBudget(options.TransfersMax, options.TransfersPerTenant);
         metrics.Observe(() => budget.Count);
         if (!options.IsOn)
@@ -63,7 +65,6 @@ public sealed class OutboundMail
             return;
         }
 
-        var time = NodeSetup.Of(system).Time;
         var logger = log.CreateLogger("MailCluster.Outbound");
         var failures = new FailureReports(store, committer, reports, spool.Committed, options, time, logger)
         {
@@ -71,15 +72,15 @@ public sealed class OutboundMail
         };
         var remote = transport();
         var pools = remote as PolicyTransport;
-        _dispatcher = new OutboundDispatcher(
-            remote, store, committer, reports, failures, senders, standings, spool.Committed, owners, options, time,
-            metrics, trace, spool.Features, logger)
+        var dispatcher = new OutboundDispatcher(
+            remote, store, committer, reports, failures, senders, standings, spool.Committed, owners, _inTransfer,
+            options, time, metrics, trace, spool.Features, logger)
         {
             Budgets = budgets,
             Trial = trial,
         };
         var dependencies = new DomainDependencies(
-            _dispatcher, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
+            dispatcher, store, options, budget, new SendingRates(options, pools?.Policy, limits, trace), time,
             shard => owners.Find(shard).Kind == HomeKind.Here);
         _actor = system.ActorOf(OutboundActor.Props(dependencies, owners), "outbound");
         notifications.Here = (queue, rows) => _actor.Tell(new OutboundProtocol.Arrived(queue, rows));
@@ -105,7 +106,18 @@ public sealed class OutboundMail
     internal Task LeaveAsync(ImmutableHashSet<int> shards)
     {
         _actor?.Tell(new OutboundProtocol.Leaving(shards));
-        return _dispatcher?.HandOverAsync(shards) ?? Task.CompletedTask;
+        return _inTransfer.ReserveAsync(shards);
+    }
+
+    /// <summary>
+    /// Stops sending, and cancels the transfers that have not sent the whole message. The task ends when the results of
+    /// the others have been recorded.
+    /// </summary>
+    internal Task StopAsync()
+    {
+        var (shards, ended) = _inTransfer.Stop();
+        _actor?.Tell(new OutboundProtocol.Leaving(shards));
+        return ended;
     }
 
     /// <summary>Signals that other nodes have taken over domains, so that sending to them stops.</summary>

@@ -66,6 +66,9 @@ public sealed partial class OutboundTells
         }
     }
 
+    /// <summary>Announces that rows of the queue have become due. A backoff of its domain still applies.</summary>
+    internal void BecameDue(QueueKey queue) => Notify(queue, []);
+
     /// <summary>Asks the owning node to retry the queue now, even if its domain is in backoff.</summary>
     internal void Retry(QueueKey queue)
     {

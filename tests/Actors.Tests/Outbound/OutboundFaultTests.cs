@@ -383,30 +383,6 @@ public sealed class OutboundFaultTests : IDisposable
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
-    [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 2)]
-    public void A_message_awaiting_its_250_during_a_drain_stays_with_the_old_owner(bool dies, int transfers)
-    {
-        _run.Hosts.Time = TimeSpan.FromMinutes(2);
-        Send("bob@a.test");
-        Pass(1);
-        _run.Scheduler.Run(async () =>
-        {
-            await _run.Queue.LeaveAsync([QueueKey.ShardOf("a.test")]);
-            return true;
-        });
-        Action takeOver = dies ? _run.Start : _run.StartAnother;
-        takeOver();
-
-        Pass(9 * 60);
-        Assert.Single(_run.Hosts.Transfers);
-        Pass(10 * 60);
-
-        Assert.Equal((transfers, 1), (_run.Hosts.Transfers.Count, _run.Hosts.Taken("bob@a.test")));
-        Assert.Empty(_run.Store.Spool.Rows);
-    }
-
     [Fact]
     public void Recipients_are_counted_by_verdict_reason_and_destination()
     {

@@ -44,8 +44,10 @@ internal sealed class OutboundRun : IDisposable
     private readonly ListedDirectory _directory = new();
     private Akka.Actor.ActorSystem? _system;
 
-    public OutboundRun(ulong seed = 1, OutboundOptions? options = null, ITraceStore? trace = null)
+    public OutboundRun(
+        ulong seed = 1, OutboundOptions? options = null, ITraceStore? trace = null, IShardHomes? owners = null)
     {
+        Owners = owners ?? LoneHomes.Instance;
         _options = options ?? new OutboundOptions { IsOn = true };
         Scheduler = new SeededScheduler(seed);
         Trace = trace is null ? null : new MailTrace(
@@ -82,6 +84,9 @@ internal sealed class OutboundRun : IDisposable
     public QuietMeters Meters => _meters;
 
     public bool IsTrial { get; set; }
+
+    /// <summary>The shard ownership that the next process sees.</summary>
+    public IShardHomes Owners { get; set; }
 
     /// <summary>The NOTIFY= parameter for the recipients of later messages.</summary>
     public NotifyOn Notify { get; set; }
@@ -131,7 +136,7 @@ internal sealed class OutboundRun : IDisposable
         Acceptor = delivery.GetRequiredService<MessageAcceptor>();
         Queue = new OutboundMail(
             system, () => Hosts, Store.Spool, committer, delivery.GetRequiredService<SenderReports>(),
-            delivery.GetRequiredService<ForwardedSenders>(), delivery.GetRequiredService<Spool>(), LoneHomes.Instance,
+            delivery.GetRequiredService<ForwardedSenders>(), delivery.GetRequiredService<Spool>(), Owners,
             Tells, _options, delivery.GetRequiredService<OutboundMetrics>(), NullLoggerFactory.Instance, Trace, limits,
             standings: null, trial: new(false, () => IsTrial));
     }

@@ -1,0 +1,54 @@
+using MailCluster.Integration.Support;
+using MailCluster.Shared;
+using Xunit;
+
+namespace MailCluster.Integration;
+
+/// <summary>A node is stopped while a remote server is slow to answer the end of data.</summary>
+[Trait("Group", "cluster")]
+public sealed class OutboundDrainTests
+{
+    private const string Text = "Subject: slow\r\n\r\nbody\r\n";
+
+    [Fact]
+    public void The_new_owner_repeats_a_deferred_message_but_not_an_accepted_one()
+    {
+        using OtherHosts hosts = new();
+        TaskCompletionSource<string?>[] replies = [new(), new()];
+        int received = 0;
+        Receiver receiver = hosts.Add("slow.test", command =>
+            command == "." && Interlocked.Increment(ref received) is <= 2 and var number
+                ? new(replies[number - 1].Task) : default);
+        using NodeCluster cluster = NodeCluster.Start(2, 1, isLoopback: true, configure: settings =>
+        {
+            hosts.Connect(settings);
+            settings.Root["Node"]!["DrainTimeout"] = "00:10:00";
+        });
+        (Node owner, Node other) = NodeCluster.NameOf(1).Equals(cluster.Execute(
+            $"SELECT name FROM shard JOIN node ON node.id = owner WHERE number = {QueueKey.ShardOf("slow.test")}"))
+            ? (cluster[1], cluster[2]) : (cluster[2], cluster[1]);
+        owner.Deliver(1, Text);
+        cluster.WaitUntilDelivered();
+        Submission.Send(other, 1, Text, "a@slow.test");
+        Submission.Send(other, 1, Text, "b@slow.test");
+        Until.True(() => Volatile.Read(ref received) == 2, "both messages wait for their replies");
+
+        // This session keeps the old owner running, however long the takeover takes.
+        using Dialogue session = Dialogue.Pop3(owner.Pop3, Node.User(1), Node.Password(1));
+        session.Ask("DELE 1", "+OK");
+        owner.Terminate();
+        Until.True(() => owner.Log.Contains("Drain complete", StringComparison.Ordinal), "the shards have moved");
+        Submission.Send(other, 1, Text, "c@slow.test");
+        Until.True(() => Recipients().Contains("c@slow.test"), "the new owner has read the queue");
+        session.Ask("QUIT", "+OK");
+        Until.True(() => owner.Log.Contains("Drained after", StringComparison.Ordinal), "the old owner is about to exit");
+        replies[0].SetResult(null);
+        replies[1].SetResult("450 4.2.0 not now");
+
+        Assert.Equal(0, owner.WaitForExit());
+        cluster.WaitUntilDelivered();
+        Assert.Equal(["a@slow.test", "b@slow.test", "c@slow.test"], Recipients().Order(StringComparer.Ordinal));
+
+        IEnumerable<string> Recipients() => receiver.Taken.SelectMany(mail => mail.Recipients);
+    }
+}
