@@ -89,44 +89,52 @@ internal sealed class PassHistory
     {
         Unread.UnionWith(Links.Concat(OtherLinks).Where(isUnread).Select(static link => link.Folder));
         var vanished = Vanished().Where(static mark => mark.Note!.Identity is not null)
-            .OrderBy(static mark => mark.Here?.Uid ?? uint.MaxValue).GroupBy(static mark => mark.Note!.Hint)
-            .ToDictionary(static same => same.Key, static same => same.ToList());
-        List<(SourceMessage Message, uint UidValidity, string Identity, List<Mark> Candidates)> found = [];
+            .OrderBy(static mark => mark.Here?.Uid ?? uint.MaxValue).ToLookup(static mark => mark.Note!.Hint);
+        List<(SourceMessage Message, uint UidValidity, string Hint, string? Identity)> found = [];
         foreach (var folder in vanished.Count == 0 ? [] : _folders)
         {
             SourceMessage[] unknown =
             [
                 .. folder.Messages.Where(message =>
-                    Find(message) is null && vanished.ContainsKey(MessageNote.HintOf(folder.Source, message))),
+                    Find(message) is null && vanished.Contains(MessageNote.HintOf(folder.Source, message))),
             ];
             var identities = await IdentifyAsync(folder.Source, unknown, cancellationToken);
-            foreach (var message in unknown)
+            found.AddRange(unknown.Select(message => (
+                message, folder.Source.UidValidity, MessageNote.HintOf(folder.Source, message),
+                identities.GetValueOrDefault(message.Key))));
+        }
+
+        var unreadable = found.Where(static each => each.Identity is null).Select(static each => each.Hint).Distinct();
+        _doubtful.UnionWith(unreadable.SelectMany(hint => vanished[hint], static (_, mark) => mark.Key));
+        PairMoved(found, [.. vanished.SelectMany(static same => same)]);
+    }
+
+    private void PairMoved(
+        List<(SourceMessage Message, uint UidValidity, string Hint, string? Identity)> found, List<Mark> vanished)
+    {
+        // Among identical copies, a message in a renamed folder is the one that has its UID.
+        var places = Links.Select(static link => (link.Folder, link.UidValidity)).ToHashSet();
+        var byUid = vanished.ToLookup(static mark => (mark.Note!.Hint, mark.Note.Identity, mark.Here?.Uid));
+        HashSet<string> paired = [];
+        foreach (var (message, validity, hint, identity) in found)
+        {
+            var same = byUid[(hint, identity, message.Uid)]
+                .FirstOrDefault(mark => !paired.Contains(mark.Key) && places.Contains((mark.Note!.Folder, validity)));
+            if (same is not null && _moved.TryAdd(message.Key, same))
             {
-                var candidates = vanished[MessageNote.HintOf(folder.Source, message)];
-                if (identities.GetValueOrDefault(message.Key) is { } identity)
-                {
-                    found.Add((message, folder.Source.UidValidity, identity, candidates));
-                }
-                else
-                {
-                    _doubtful.UnionWith(candidates.Select(static mark => mark.Key));
-                }
+                paired.Add(same.Key);
             }
         }
 
-        // Among identical copies, a message in a renamed folder is the one that has its UID.
-        var places = Links.Select(static link => (link.Folder, link.UidValidity)).ToHashSet();
-        found.ForEach(each => Pair(each.Message, each.Candidates, mark => mark.Note!.Identity == each.Identity
-            && mark.Here?.Uid == each.Message.Uid && places.Contains((mark.Note.Folder, each.UidValidity))));
-        found.ForEach(each => Pair(each.Message, each.Candidates, mark => mark.Note!.Identity == each.Identity));
-    }
-
-    private void Pair(SourceMessage message, List<Mark> candidates, Predicate<Mark> fits)
-    {
-        if (!_moved.ContainsKey(message.Key) && candidates.FindIndex(fits) is >= 0 and var index)
+        var others = vanished.ExceptBy(paired, static mark => mark.Key)
+            .GroupBy(static mark => (mark.Note!.Hint, mark.Note.Identity))
+            .ToDictionary(static same => same.Key, static same => new Queue<Mark>(same));
+        foreach (var (message, _, hint, identity) in found.Where(each => !_moved.ContainsKey(each.Message.Key)))
         {
-            _moved[message.Key] = candidates[index];
-            candidates.RemoveAt(index);
+            if (others.TryGetValue((hint, identity), out var same) && same.TryDequeue(out var mark))
+            {
+                _moved[message.Key] = mark;
+            }
         }
     }
 
