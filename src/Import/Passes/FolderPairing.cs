@@ -84,9 +84,15 @@ internal static class FolderPairing
             var shared = folder.Messages.Select(history.FindMoved).OfType<Mark>()
                 .CountBy(static mark => mark.Note!.Folder).ToDictionary();
             return free.Values.FirstOrDefault(link => link.Folder != FolderId.Inbox.Value
-                && link.UidValidity == validity
-                && (isUnique || link.Folder == folder.RecognizedAs
-                    || shared.GetValueOrDefault(link.Folder) * 2 > sizes.GetValueOrDefault(link.Folder)));
+                && link.UidValidity == validity && IsFormer(link));
+
+            // A folder of another path to the source may still exist, although this path does not show it.
+            bool IsFormer(FolderNote link)
+            {
+                var (kept, size) = (shared.GetValueOrDefault(link.Folder), sizes.GetValueOrDefault(link.Folder));
+                return link.Folder == folder.RecognizedAs || kept * 2 > size
+                    || (isUnique && (link.Source == history.Source || kept > 0 || size == 0));
+            }
         }
     }
 }

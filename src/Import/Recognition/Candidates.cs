@@ -32,6 +32,10 @@ internal sealed class UnknownMessage(ListedFolder folder, SourceMessage message,
     public bool IsAtHome => Match is not null && Match.State.Folder == Home?.Number;
 
     public void Pair(Candidate candidate) => (Match, candidate.IsMatched) = (candidate, true);
+
+    public void Unpair() => (Match!.IsMatched, Match) = (false, null);
+
+    public bool HasContentOf(Candidate candidate) => Digest is not null && Digest == candidate.Digest;
 }
 
 /// <summary>A message here that no mark connects with a message of the source.</summary>

@@ -13,6 +13,11 @@ internal sealed class FolderHomes
     /// <summary>The source folders whose names are unknown here. They are new or renamed.</summary>
     private readonly List<ListedFolder> _newNames;
 
+    /// <summary>The source folders that share only the name with a folder here, which may have been renamed.</summary>
+    private readonly List<ListedFolder> _namesakes;
+
+    private readonly HashSet<ListedFolder> _unrelated = [];
+
     public FolderHomes(IReadOnlyList<ListedFolder> listed, PassHistory history, IReadOnlyList<PassFolder> here)
     {
         var (rows, named) = (here.ToDictionary(static row => row.Number), here.ToDictionary(static row => row.Name));
@@ -27,6 +32,11 @@ internal sealed class FolderHomes
         ByFolder = listed.ToDictionary(
             static folder => folder, folder => Linked(folder) ?? named.GetValueOrDefault(folder.Folder.Name));
         _newNames = [.. listed.Where(folder => ByFolder[folder] is null)];
+        _namesakes =
+        [
+            .. listed.Where(folder => !folder.Folder.IsInbox && Linked(folder) is null && ByFolder[folder] is { } row
+                && row.UidValidity != folder.Source.UidValidity),
+        ];
         _newNames.ForEach(folder => ByFolder[folder] = GuessRenamed(folder.Source.UidValidity) ?? WithSameUse(folder));
 
         PassFolder? Linked(ListedFolder folder) => sources
@@ -41,66 +51,92 @@ internal sealed class FolderHomes
     /// <summary>Until <see cref="ConfirmRenames"/>, a rename is only a guess that saves reading messages.</summary>
     public Dictionary<ListedFolder, PassFolder?> ByFolder { get; }
 
+    /// <summary>Returns whether a UID means the same message in the source folder and in its folder here.</summary>
+    public bool SharesUids(ListedFolder folder) =>
+        ByFolder[folder]?.UidValidity == folder.Source.UidValidity && !_unrelated.Contains(folder);
+
     /// <summary>
     /// Lets the matched messages decide which folders were renamed. UIDVALIDITY alone cannot: it need not be unique
     /// (RFC 9051 §2.3.1.1), and is often the second in which the folder was created.
     /// </summary>
-    public void ConfirmRenames(List<UnknownMessage> unknown, List<Candidate> candidates)
+    /// <returns>True if a message has got another home.</returns>
+    public bool ConfirmRenames(List<UnknownMessage> unknown, List<Candidate> candidates)
     {
-        var byFolder = unknown.ToLookup(static each => each.Folder);
-        var byUid = candidates.ToLookup(static each => (each.State.Folder, each.State.Uid));
-        var free = _unlisted.Except(ByFolder.Keys.Except(_newNames).Select(folder => ByFolder[folder]))
-            .OfType<PassFolder>().ToDictionary(static row => row.Number);
-        var renames =
-            from folder in _newNames
-            from pair in CountSameUids(folder, byFolder[folder], byUid)
-            where pair.Value > 0 && free.GetValueOrDefault(pair.Key)?.UidValidity == folder.Source.UidValidity
-            orderby pair.Value descending
-            select (Folder: folder, Number: pair.Key);
-        Dictionary<ListedFolder, PassFolder> confirmed = [];
-        foreach (var (folder, number) in renames.ToList())
+        if (_newNames.Count == 0)
         {
-            if (!confirmed.ContainsKey(folder) && free.Remove(number, out var row))
-            {
-                confirmed[folder] = row;
-            }
+            return false;
         }
 
+        var byUid = candidates.ToLookup(static each => (each.State.Folder, each.State.Uid));
+        var renamed = FindRenamed(unknown.ToLookup(static each => each.Folder), candidates, byUid);
+        _namesakes.FindAll(folder => renamed.ContainsValue(ByFolder[folder]!)).ForEach(one => ByFolder[one] = null);
         foreach (var folder in _newNames)
         {
             // A wrong guess about an empty folder affects no mail.
-            var home = ByFolder[folder] = confirmed.GetValueOrDefault(folder)
-                ?? (ByFolder[folder] is { Messages: 0, SpecialUse: null } empty ? empty : WithSameUse(folder));
-            foreach (var each in byFolder[folder].Where(each => each.Home != home))
+            var former = renamed.GetValueOrDefault(folder)
+                ?? (ByFolder[folder] is { Messages: 0, SpecialUse: null } empty ? empty : null);
+            ByFolder[folder] = former ?? WithSameUse(folder);
+            if (former is null)
             {
-                each.Home = home;
-                each.SameUid = each.IsAtHome && confirmed.ContainsKey(folder)
-                    && each.Match!.State.Uid == each.Message.Uid ? each.Match : null;
+                _unrelated.Add(folder);
             }
         }
+
+        var changed = unknown.FindAll(each => each.Home != ByFolder[each.Folder]);
+        foreach (var each in changed)
+        {
+            each.Home = ByFolder[each.Folder];
+            each.SameUid =
+                SharesUids(each.Folder) ? byUid[(each.Home!.Number, each.Message.Uid)].FirstOrDefault() : null;
+        }
+
+        return changed.Count > 0;
     }
 
     private PassFolder? WithSameUse(ListedFolder folder) =>
         _unlisted.Find(row => row.SpecialUse is not null && row.SpecialUse == folder.Folder.SpecialUse);
 
-    /// <summary>Counts, by folder here, the UIDs that have the same message, less those that have another.</summary>
-    private Dictionary<int, int> CountSameUids(
-        ListedFolder folder, IEnumerable<UnknownMessage> unknown, ILookup<(int, uint), Candidate> byUid)
+    private Dictionary<ListedFolder, PassFolder> FindRenamed(
+        ILookup<ListedFolder, UnknownMessage> unknown, List<Candidate> candidates,
+        ILookup<(int, uint), Candidate> byUid)
     {
-        var counts = (
-            from message in folder.Messages
-            let here = (_history.Find(message) ?? _history.FindMoved(message))?.Here
-            where here?.Uid == message.Uid
-            select here!.Folder).CountBy(static number => number).ToDictionary();
-        foreach (var number in unknown.Select(static each => each.Match?.State.Folder).OfType<int>().Distinct())
+        var taken = ByFolder.Keys.Except(_newNames).Except(_namesakes).Select(folder => ByFolder[folder]);
+        var free = _namesakes.Select(folder => ByFolder[folder]).Concat(_unlisted).Except(taken).OfType<PassFolder>()
+            .ToDictionary(static row => row.Number);
+        var twins = candidates.Where(static each => each.Digest is not null)
+            .ToLookup(static each => (each.State.Uid, each.Digest), static each => each.State.Folder);
+        var choices =
+            from folder in _newNames
+            let known = CountKnownUids(folder)
+            from number in unknown[folder].SelectMany(each => twins[(each.Message.Uid, each.Digest)]).Union(known.Keys)
+            where free.GetValueOrDefault(number)?.UidValidity == folder.Source.UidValidity
+            let votes = known.GetValueOrDefault(number) + CountVotes(folder, number)
+            where votes > 0
+            orderby votes descending
+            select (Folder: folder, Number: number);
+        Dictionary<ListedFolder, PassFolder> renamed = [];
+        foreach (var (folder, number) in choices.ToList())
         {
-            counts[number] = counts.GetValueOrDefault(number) + (
-                from each in unknown
-                where each.Fault is null
-                from other in byUid[(number, each.Message.Uid)]
-                select each.Match == other || (each.Digest is not null && each.Digest == other.Digest) ? 1 : -1).Sum();
+            if (!renamed.ContainsKey(folder) && free.Remove(number, out var row))
+            {
+                renamed[folder] = row;
+            }
         }
 
-        return counts;
+        return renamed;
+
+        // A UID with the same message on both sides counts for the rename, and one with another message against it.
+        int CountVotes(ListedFolder folder, int number) => (
+            from each in unknown[folder]
+            where each.Fault is null
+            from other in byUid[(number, each.Message.Uid)]
+            select each.Match == other || each.HasContentOf(other) ? 1 : -1).Sum();
     }
+
+    /// <summary>Counts the folder's messages that marks show to be here under the same UID, by folder here.</summary>
+    private Dictionary<int, int> CountKnownUids(ListedFolder folder) => (
+        from message in folder.Messages
+        let here = (_history.Find(message) ?? _history.FindMoved(message))?.Here
+        where here?.Uid == message.Uid
+        select here!.Folder).CountBy(static number => number).ToDictionary();
 }

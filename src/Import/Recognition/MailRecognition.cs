@@ -32,9 +32,13 @@ internal sealed class MailRecognition(
             .OrderBy(mark => mark.Note!.Source != history.Source).ToLookup(static mark => mark.Number);
         var candidates = await ListCandidatesAsync(known, free);
         await _matcher.MatchAsync(unknown, candidates, history.Links.All(link => link.Source != history.Source));
-        homes.ConfirmRenames(unknown, candidates);
+        if (homes.ConfirmRenames(unknown, candidates))
+        {
+            MessageMatcher.PairAgain(unknown, candidates);
+        }
+
         var kinships = Judge(known, unknown, candidates);
-        var takeover = new MarkTakeover(history, here, homes.ByFolder, kinships);
+        var takeover = new MarkTakeover(history, here, homes, kinships);
         await FindDeletedHereAsync(unknown, here.IsArriving ? [] : free[null], takeover);
         takeover.Plan(unknown, candidates, report);
         KeepUnreadableOut(unknown);

@@ -9,8 +9,7 @@ namespace MailCluster.Import.Recognition;
 /// the state here and the pass changes it. Otherwise, whatever may have been changed here stays. It sends nothing.
 /// </summary>
 internal sealed class MarkTakeover(
-    PassHistory history, PassFolders here, Dictionary<ListedFolder, PassFolder?> homes,
-    Dictionary<string, Kinship> kinships)
+    PassHistory history, PassFolders here, FolderHomes homes, Dictionary<string, Kinship> kinships)
 {
     /// <summary>It equals no identity, so a later move of the message is recognized by its content.</summary>
     public const string UnknownIdentity = "?";
@@ -35,7 +34,7 @@ internal sealed class MarkTakeover(
             .ToLookup(static each => each.State.Folder);
         var newest = matches.Where(static each => each.Match == each.SameUid)
             .Max(static each => (long?)each.Match!.State.Number) ?? 0;
-        var sources = homes.ToLookup(static pair => pair.Value, static pair => pair.Key);
+        var sources = homes.ByFolder.ToLookup(static pair => pair.Value, static pair => pair.Key);
         foreach (var row in here.Folders.Where(row => left.Contains(row.Number)))
         {
             var deleted = sources[row].ToList() is [var folder] ? DeletedOf(left[row.Number], folder, row, newest) : [];
@@ -48,7 +47,7 @@ internal sealed class MarkTakeover(
         }
 
         var confirmed = matches.Where(static each => each.IsAtHome).Select(static each => each.Folder).ToHashSet();
-        foreach (var (folder, home) in homes.Where(static pair => pair.Value is not null))
+        foreach (var (folder, home) in homes.ByFolder.Where(static pair => pair.Value is not null))
         {
             Link(folder, home!, confirmed.Contains(folder));
         }
@@ -69,7 +68,7 @@ internal sealed class MarkTakeover(
         [
             .. from each in left
             where kinships[each.Origin] == Kinship.Proven
-            let wasThere = validity == row.UidValidity && each.State.Uid < next
+            let wasThere = homes.SharesUids(folder) && each.State.Uid < next
             where each.Mark is null ? wasThere && here.IsArriving && each.State.Number < newest
                 : (wasThere || (validity == 0 && history.Sources.Contains(each.Origin)))
                     && _links[row.Number].Where(link => link.Source == each.Origin).ToList() is [var only]
@@ -118,7 +117,7 @@ internal sealed class MarkTakeover(
         }
 
         // A link under the name that the folder has here lets the pass follow a rename.
-        var name = row.UidValidity == folder.Source.UidValidity && (former?.HadName(row.Name) ?? here.IsArriving)
+        var name = homes.SharesUids(folder) && (former?.HadName(row.Name) ?? here.IsArriving)
             ? row.Name : folder.Folder.Name;
         var note = new FolderNote(
             FolderNote.KeyOf(history.Source, name), history.Source, row.Number, folder.Source.UidValidity,

@@ -77,6 +77,31 @@ internal sealed class MessageMatcher(PassClient node, CancellationToken cancella
         message.Digest = digest.Finish();
     }
 
+    /// <summary>Chooses again among identical copies, after the homes of some messages have changed.</summary>
+    public static void PairAgain(List<UnknownMessage> unknown, List<Candidate> candidates)
+    {
+        var read = unknown.FindAll(static each => each.Digest is not null);
+        read.FindAll(static each => each.Match is not null).ForEach(static each => each.Unpair());
+        foreach (var each in read)
+        {
+            if (each.SameUid is { IsMatched: false } same && each.HasContentOf(same))
+            {
+                each.Pair(same);
+            }
+        }
+
+        PairByContent(read, candidates);
+    }
+
+    private static void PairByContent(List<UnknownMessage> unknown, List<Candidate> candidates)
+    {
+        PairBy(
+            unknown, candidates, static each => (each.Home?.Number ?? 0, MessageNote.FlagsOf(each.Message)),
+            static each => (each.State.Folder, MessageNote.FlagsOf(each.State)));
+        PairBy(unknown, candidates, static each => each.Home?.Number ?? 0, static each => each.State.Folder);
+        PairBy(unknown, candidates, static _ => 0, static _ => 0);
+    }
+
     private static void PairBy<TKey>(
         List<UnknownMessage> unknown, List<Candidate> candidates, Func<UnknownMessage, TKey> theirs,
         Func<Candidate, TKey> ours)
@@ -138,12 +163,7 @@ internal sealed class MessageMatcher(PassClient node, CancellationToken cancella
             .SelectMany(static each => (long[])[each.Octets, each.Date]).ToHashSet();
         await DigestAsync(candidates.Where(each =>
             readsAll || theirs.Contains(each.Message.Octets) || theirs.Contains(each.Message.Date)));
-
-        PairBy(
-            unknown, candidates, static each => (each.Home?.Number ?? 0, MessageNote.FlagsOf(each.Message)),
-            static each => (each.State.Folder, MessageNote.FlagsOf(each.State)));
-        PairBy(unknown, candidates, static each => each.Home?.Number ?? 0, static each => each.State.Folder);
-        PairBy(unknown, candidates, static _ => 0, static _ => 0);
+        PairByContent(unknown, candidates);
     }
 
     private Task DigestAsync(IEnumerable<UnknownMessage> messages) =>

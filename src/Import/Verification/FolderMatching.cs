@@ -14,12 +14,7 @@ internal static class FolderMatching
         Match(folder => byName[folder.Name]);
 
         var theirs = source.Folders.ToLookup(static folder => folder.UidValidity);
-        foreach (var folder in source.Folders.Where(folder => !targets.ContainsKey(folder)))
-        {
-            // Dovecot can show the same folders under a second prefix (alias_for).
-            folder.IsVirtual |= theirs[folder.UidValidity].Any(other => other.Name == folder.NameInNamespace);
-        }
-
+        MarkAliases(source, source.Folders.Where(folder => !targets.ContainsKey(folder)), theirs);
         var headers = source.Messages.Where(each => each.Digest is not null && !targets.ContainsKey(each.Folder))
             .ToLookup(static each => each.Folder, static each => each.Digest!.Header);
         var places = here.Messages.Where(each => each.Digest is not null && IsFree(each.Folder))
@@ -54,4 +49,18 @@ internal static class FolderMatching
 
     public static bool HaveSameUse(InventoryFolder one, InventoryFolder other) =>
         one.SpecialUse?.Equals(other.SpecialUse, StringComparison.OrdinalIgnoreCase) == true;
+
+    /// <summary>Dovecot can show the same folders under a second prefix (alias_for).</summary>
+    private static void MarkAliases(
+        Inventory source, IEnumerable<InventoryFolder> unmatched, ILookup<uint, InventoryFolder> byValidity)
+    {
+        var messages = source.Messages.ToLookup(
+            static each => each.Folder, static each => (each.Uid, each.Digest?.Header));
+        foreach (var folder in unmatched)
+        {
+            // A few messages can arrive or leave between the two listings.
+            folder.IsVirtual |= byValidity[folder.UidValidity].Any(other => other.Name == folder.NameInNamespace
+                && messages[folder].Intersect(messages[other]).Count() * 2 >= messages[folder].Count());
+        }
+    }
 }

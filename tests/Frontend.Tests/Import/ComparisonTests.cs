@@ -65,6 +65,16 @@ public sealed class ComparisonTests
         Assert.Equal(missing, new MailboxComparison(theirs, Inbox(1, _ => 9), new()).Find().Count());
     }
 
+    [Fact]
+    public void A_folder_of_a_second_namespace_with_other_messages_is_no_alias()
+    {
+        var theirs = Inbox(2, _ => 9);
+        theirs.Folders.Add(new("Vault/INBOX", "") { NameInNamespace = "INBOX", UidValidity = 1 });
+        theirs.Messages.Add(new(theirs.Folders[1], 1, "") { Digest = theirs.Messages[1].Digest });
+
+        Assert.Equal(2, new MailboxComparison(theirs, Inbox(2, _ => 9), new()).Find().Count());
+    }
+
     [Theory]
     [InlineData(true, "different")]
     [InlineData(false, "missing")]

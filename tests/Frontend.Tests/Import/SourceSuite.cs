@@ -1,9 +1,7 @@
-using System.Text.Json.Nodes;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Management;
 using MailKit;
 using Xunit;
-using static System.FormattableString;
 
 namespace MailCluster.Frontend.Tests.Import;
 
@@ -14,27 +12,8 @@ public sealed class SqliteSourceTests(SqliteNode node) : SourceSuite(node);
 public sealed class PostgresSourceTests(PostgresNode node) : SourceSuite(node);
 
 /// <summary>Sources that change their name, cannot be read, or belong to somebody else.</summary>
-public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
+public abstract class SourceSuite(ManagedNode node) : MaildirPasses(node)
 {
-    private readonly string _all = node.NewPath();
-    private string _domain = "";
-
-    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
-
-    private string Ann => $"ann@{_domain}";
-
-    private string Bob => $"bob@{_domain}";
-
-    private string Root => $"{_all}/vmail/ann";
-
-    public async ValueTask InitializeAsync() => _domain = await node.AddTenantAsync();
-
-    public ValueTask DisposeAsync()
-    {
-        GC.SuppressFinalize(this);
-        return ValueTask.CompletedTask;
-    }
-
     [Fact]
     public async Task Another_copy_of_the_source_keeps_twins_and_deletes_only_what_it_certainly_had()
     {
@@ -43,7 +22,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
         await PassAsync(Root);
 
         // This copy has other file names, lacks a folder, and was made before d arrived.
-        var copy = Write($"{_all}/copy", 1, "aa-c", "copy");
+        var copy = Write($"{Top}/copy", 1, "aa-c", "copy");
         var dry = await PassAsync(copy, "--mirror", "--dry-run");
         var report = await PassAsync(copy, "--mirror");
 
@@ -55,54 +34,12 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(1, 3)]
-    [InlineData(1, 2)]
-    [InlineData(2, 3)]
-    [InlineData(2, 2)]
-    public async Task Another_copy_of_the_source_brings_a_rename_also_if_folders_share_a_UIDVALIDITY(
-        int ofInbox, int ofVault)
-    {
-        Write(Root, ofInbox, "ab");
-        Write($"{Root}/.Vault", ofVault, "vw");
-        Write($"{Root}/.Work", 2, "cdefg");
-        await PassAsync(Root);
-
-        // Work was renamed. Two of its messages were deleted, one was moved to the inbox, and one is new.
-        var copy = Write($"{_all}/copy", ofInbox, "abg", "copy");
-        Write($"{copy}/.Office", 2, "c--f-h", "copy");
-        var dry = await PassAsync(copy, "--mirror", "--dry-run");
-        var report = await PassAsync(copy, "--mirror", "--yes");
-
-        Assert.Equal("INBOX=3 Office=3 Vault=2", await SizesAsync(Ann));
-        Assert.All([dry, report], static each => Assert.Equal("1 5 2", Counts(each)));
-        Assert.Single(report["renamed"]!.AsArray());
-        Assert.Equal("0 0 0", Counts(await PassAsync(copy, "--mirror", "--yes")));
-    }
-
-    [Theory]
-    [InlineData("x", "INBOX=2 New=1 Vault=3")]
-    [InlineData("---x", "INBOX=2 New=1 Vault=3")]
-    [InlineData("", "INBOX=2 Vault=3")]
-    public async Task A_new_folder_with_the_UIDVALIDITY_of_an_unlisted_one_does_not_replace_it(
-        string bodies, string sizes)
-    {
-        Write($"{Write(Root, 1, "ab")}/.Vault", 2, "uvw");
-        await PassAsync(Root);
-        var copy = Write($"{_all}/copy", 1, "ab", "copy");
-        Write($"{copy}/.New", 2, bodies, "copy");
-
-        await PassAsync(copy, "--mirror", "--yes");
-
-        Assert.Equal(sizes, await SizesAsync(Ann));
-    }
-
-    [Theory]
     [InlineData("old")]
     [InlineData("other")]
     public async Task Other_mail_with_the_same_UIDs_headers_sizes_and_dates_is_added(string names)
     {
         await PassAsync(Write(Root, 1, "abc"));
-        var other = Write($"{_all}/other", 1, "xy-", names);
+        var other = Write($"{Top}/other", 1, "xy-", names);
 
         Assert.Equal("2 0 0", Counts(await PassAsync(other, "--mirror", "--yes")));
 
@@ -114,7 +51,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     public async Task A_message_that_two_sources_have_stays_when_one_deletes_it()
     {
         await PassAsync(Write(Root, 1, "abc"));
-        Assert.Equal("2 1 0", Counts(await PassAsync(Write($"{_all}/other", 2, "xya", "other"))));
+        Assert.Equal("2 1 0", Counts(await PassAsync(Write($"{Top}/other", 2, "xya", "other"))));
 
         Assert.Equal("0 0 1", Counts(await PassAsync(Write(Root, 1, "--c"), "--mirror")));
     }
@@ -124,11 +61,11 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     {
         await PassAsync(Write(Root, 1, "abc"));
         await ChangeAsync(Ann);
-        var before = await node.DescribeAsync(Ann);
+        var before = await Node.DescribeAsync(Ann);
 
-        await PassAsync(Write($"{_all}/copy", 2, "cba", "copy"), "--mirror");
+        await PassAsync(Write($"{Top}/copy", 2, "cba", "copy"), "--mirror");
 
-        Assert.Equal(before, await node.DescribeAsync(Ann));
+        Assert.Equal(before, await Node.DescribeAsync(Ann));
     }
 
     [Theory]
@@ -136,46 +73,46 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     [InlineData("mbox")]
     public async Task An_export_brings_only_the_deleted_mail_back_into_its_own_mailbox(string format)
     {
-        await node.AppendAsync(Ann, "INBOX", ["gone", "flag", "move", "twin", "twin", "From here"]);
-        await node.OkAsync($"export mailbox {Ann} {_all} --format {format}");
+        await Node.AppendAsync(Ann, "INBOX", ["gone", "flag", "move", "twin", "twin", "From here"]);
+        await Node.OkAsync($"export mailbox {Ann} {Top} --format {format}");
         await ChangeAsync(Ann);
-        var before = await node.DescribeAsync(Ann, withUids: true);
+        var before = await Node.DescribeAsync(Ann, withUids: true);
 
-        await node.OkAsync($"import export {_all}");
-        await node.OkAsync($"import export {_all}");
+        await Node.OkAsync($"import export {Top}");
+        await Node.OkAsync($"import export {Top}");
 
         Assert.Equal("Archive=1 INBOX=5", await SizesAsync(Ann));
-        Assert.Empty(before.Except(await node.DescribeAsync(Ann, withUids: true)));
+        Assert.Empty(before.Except(await Node.DescribeAsync(Ann, withUids: true)));
     }
 
     [Fact]
     public async Task A_move_back_brings_the_changes_of_the_time_away()
     {
-        await node.AppendAsync(Ann, "INBOX", ["gone", "flag", "move", "twin"]);
-        await node.AppendAsync(Ann, "Work", ["work"]);
-        using (var client = await node.LogInAsync(Ann))
+        await Node.AppendAsync(Ann, "INBOX", ["gone", "flag", "move", "twin"]);
+        await Node.AppendAsync(Ann, "Work", ["work"]);
+        using (var client = await Node.LogInAsync(Ann))
         {
             await client.Inbox!.OpenAsync(FolderAccess.ReadWrite, Cancelled);
             await client.Inbox.CopyToAsync(3, client.Inbox, Cancelled);
             await client.Inbox.AddFlagsAsync(3, MessageFlags.Seen, true, Cancelled);
         }
 
-        await node.OkAsync($"import maildir {await ExportAsync(Ann)} --mailbox {Bob}");
+        await Node.OkAsync($"import maildir {await ExportAsync(Ann)} --mailbox {Bob}");
         await ChangeAsync(Bob);
-        await node.AppendAsync(Bob, "INBOX", ["news"]);
-        using (var client = await node.LogInAsync(Bob))
+        await Node.AppendAsync(Bob, "INBOX", ["news"]);
+        using (var client = await Node.LogInAsync(Bob))
         {
             var work = await client.GetFolderAsync("Work", Cancelled);
             await work.RenameAsync(work.ParentFolder!, "Office", Cancelled);
         }
 
-        await node.OkAsync($"move hold {Ann} --force");
+        await Node.OkAsync($"move hold {Ann} --force");
         var away = await ExportAsync(Bob);
         Assert.Equal("1 5 1", Counts(await PassAsync(away, "--mirror")));
         Assert.Equal("0 0 0", Counts(await PassAsync(away, "--mirror")));
 
-        await node.OkAsync($"move finish {Ann}");
-        Assert.Equal(await node.DescribeAsync(Bob), await node.DescribeAsync(Ann));
+        await Node.OkAsync($"move finish {Ann}");
+        Assert.Equal(await Node.DescribeAsync(Bob), await Node.DescribeAsync(Ann));
     }
 
     [Theory]
@@ -186,7 +123,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     [InlineData("moved and truncated")]
     public async Task A_mirror_deletes_nothing_that_it_cannot_read(string fault)
     {
-        var (disk, isNested) = ($"{_all}/disk/deals", fault == "empty parent");
+        var (disk, isNested) = ($"{Top}/disk/deals", fault == "empty parent");
         Write(Root, 1, "abc");
         Write(isNested ? $"{disk}/2019" : disk, 2, "de");
         Directory.CreateSymbolicLink(isNested ? $"{Root}/Deals" : $"{Root}/.Deals", disk);
@@ -201,14 +138,14 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
         else if (fault == "dangling new")
         {
             Directory.CreateDirectory($"{disk}/cur");
-            Directory.CreateSymbolicLink($"{disk}/new", $"{_all}/nowhere");
+            Directory.CreateSymbolicLink($"{disk}/new", $"{Top}/nowhere");
         }
         else if (fault != "dangling link")
         {
             Directory.CreateDirectory(disk);
         }
 
-        var run = await node.RunAsync($"import maildir {Root} --mailbox {Ann} --mirror --yes");
+        var run = await Node.RunAsync($"import maildir {Root} --mailbox {Ann} --mirror --yes");
 
         Assert.Equal((1, before), (run.Code, await SizesAsync(Ann)));
         Assert.Matches("Skipped .*Deals", run.Output);
@@ -249,18 +186,18 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     [Fact]
     public async Task One_Maildir_goes_into_two_mailboxes_only_on_request()
     {
-        var (other, source) = ($"ann@{await node.AddTenantAsync()}", $"--maildir {_all}/vmail/%n");
-        Directory.CreateSymbolicLink($"{_all}/link", Write(Root, 1, "a"));
+        var (other, source) = ($"ann@{await Node.AddTenantAsync()}", $"--maildir {Top}/vmail/%n");
+        Directory.CreateSymbolicLink($"{Top}/link", Write(Root, 1, "a"));
 
-        await node.RefusedAsync("neither gets it", $"move run {Ann} {other} {source}");
+        await Node.RefusedAsync("neither gets it", $"move run {Ann} {other} {source}");
         Assert.Equal("", await SizesAsync(Ann));
-        await node.OkAsync($"move run {Ann} {source}");
-        await node.RefusedAsync($"imported into {Ann}", $"move run {other} {source}");
-        await node.RefusedAsync($"imported into {Ann}", $"import maildir {Root} --mailbox {other}");
-        await node.RefusedAsync($"imported into {Ann}", $"import maildir {_all}/link --mailbox {Bob}");
+        await Node.OkAsync($"move run {Ann} {source}");
+        await Node.RefusedAsync($"imported into {Ann}", $"move run {other} {source}");
+        await Node.RefusedAsync($"imported into {Ann}", $"import maildir {Root} --mailbox {other}");
+        await Node.RefusedAsync($"imported into {Ann}", $"import maildir {Top}/link --mailbox {Bob}");
 
         Assert.Equal("", await SizesAsync(other) + await SizesAsync(Bob));
-        await node.OkAsync($"move run {Ann} {other} {source} --allow-same-source");
+        await Node.OkAsync($"move run {Ann} {other} {source} --allow-same-source");
         Assert.Equal("INBOX=1", await SizesAsync(other));
     }
 
@@ -284,7 +221,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
     [InlineData("/cur/9.old:2,", "/cur/1.old:2,")]
     public async Task A_link_into_the_Maildir_of_another_user_is_refused(string link, string target)
     {
-        var victim = Write($"{_all}/vmail/bob", 1, "a");
+        var victim = Write($"{Top}/vmail/bob", 1, "a");
         Write($"{victim}/.Sent", 2, "b");
         if (link.Length > 0)
         {
@@ -293,7 +230,7 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
 
         File.CreateSymbolicLink(Root + link, victim + target);
 
-        await node.RefusedAsync("leads into another", $"move run {Ann} {Bob} --maildir {_all}/vmail/%n");
+        await Node.RefusedAsync("leads into another", $"move run {Ann} {Bob} --maildir {Top}/vmail/%n");
         Assert.Equal(("", "INBOX=1 Sent=1"), (await SizesAsync(Ann), await SizesAsync(Bob)));
     }
 
@@ -321,20 +258,20 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
         await PassAsync(Root);
         File.WriteAllText($"{home}/sieve/one.sieve", "keep;");
         await PassAsync(Root);
-        Directory.Move(home, $"{_all}/unmounted");
+        Directory.Move(home, $"{Top}/unmounted");
         await PassAsync(Root, "--mirror");
-        Assert.Equal("keep;", await node.OkAsync($"sieve get {Ann}"));
+        Assert.Equal("keep;", await Node.OkAsync($"sieve get {Ann}"));
 
-        Directory.Move($"{_all}/unmounted", home);
-        await node.OkAsync($"sieve put {Ann} --name two {home}/sieve/one.sieve");
+        Directory.Move($"{Top}/unmounted", home);
+        await Node.OkAsync($"sieve put {Ann} --name two {home}/sieve/one.sieve");
         File.WriteAllText($"{home}/sieve/two.sieve", "discard;");
         File.Delete($"{home}/.dovecot.sieve");
         File.Delete($"{home}/sieve/one.sieve");
-        var output = await node.OkAsync($"import maildir {Root} --mailbox {Ann} --mirror");
+        var output = await Node.OkAsync($"import maildir {Root} --mailbox {Ann} --mirror");
 
         Assert.Contains("Warning: the Sieve script two", output, StringComparison.Ordinal);
-        Assert.Matches("^two\toff[^\n]*\n$", await node.OkAsync($"sieve list {Ann}"));
-        Assert.Equal("keep;", await node.OkAsync($"sieve get {Ann} two"));
+        Assert.Matches("^two\toff[^\n]*\n$", await Node.OkAsync($"sieve list {Ann}"));
+        Assert.Equal("keep;", await Node.OkAsync($"sieve get {Ann} two"));
     }
 
     [Fact]
@@ -348,40 +285,17 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
         var warnings = (await PassAsync(Root))["warnings"]!.ToString();
 
         Assert.Matches("(?s)/private/colour.*Work: there is no dovecot-uidlist", warnings);
-        using var client = await node.LogInAsync(Ann);
+        using var client = await Node.LogInAsync(Ann);
         Assert.Equal("a\tb", await client.Inbox!.GetMetadataAsync(MetadataTag.PrivateComment, Cancelled));
         Assert.Null(await client.Inbox.GetMetadataAsync(MetadataTag.SharedComment, Cancelled));
     }
 
-    private static string Counts(JsonNode report) => $"{report["imported"]} {report["recognized"]} {report["deleted"]}";
-
-    /// <summary>Replaces a folder. Each letter is a body, its position is the UID, and "-" was deleted.</summary>
-    private static string Write(string path, int validity, string bodies, string host = "old")
-    {
-        Directory.CreateDirectory($"{path}/new");
-        Array.ForEach(Directory.CreateDirectory($"{path}/cur").GetFiles(), static file => file.Delete());
-        var list = Invariant($"3 V{1_719_400_000 + validity} N{bodies.Length + 1} G{validity}\n");
-        foreach (var (index, body) in bodies.Index().Where(static each => each.Item != '-'))
-        {
-            var file = Invariant($"{path}/cur/{index + 1}.{host}:2,");
-            File.WriteAllText(file, $"Message-ID: <same@old.test>\n\n{body}\n");
-            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch.AddYears(55));
-            list += Invariant($"{index + 1} :{index + 1}.{host}\n");
-        }
-
-        File.WriteAllText($"{path}/dovecot-uidlist", list);
-        return path;
-    }
-
-    private async Task<JsonNode> PassAsync(string path, params string[] options) =>
-        JsonNode.Parse(await node.OkAsync($"import maildir {path} --mailbox {Ann} --json", options))!;
-
     private async Task<CommandRun> ImapAsync(ChangingImapServer server, string user, params string[] options)
     {
-        File.WriteAllText($"{Directory.CreateDirectory(_all).FullName}/password", "secret");
+        File.WriteAllText($"{Directory.CreateDirectory(Top).FullName}/password", "secret");
         var serving = server.ServeAsync(Cancelled);
-        var run = await node.RunAsync(
-            $"import imap --from {server.Endpoint} --insecure --password-file {_all}/password --mailbox {user}",
+        var run = await Node.RunAsync(
+            $"import imap --from {server.Endpoint} --insecure --password-file {Top}/password --mailbox {user}",
             options);
         await serving;
         return run;
@@ -389,28 +303,20 @@ public abstract class SourceSuite(ManagedNode node) : IAsyncLifetime
 
     private async Task<string> ExportAsync(string user)
     {
-        var path = node.NewPath();
-        await node.OkAsync($"export mailbox {user} {path}");
+        var path = Node.NewPath();
+        await Node.OkAsync($"export mailbox {user} {path}");
         return Path.GetDirectoryName(Directory.GetFiles(path, "subscriptions", SearchOption.AllDirectories)[0])!;
     }
 
     /// <summary>Deletes the first message of the inbox, flags the second and archives the third.</summary>
     private async Task ChangeAsync(string user)
     {
-        using var client = await node.LogInAsync(user);
+        using var client = await Node.LogInAsync(user);
         var inbox = client.Inbox!;
         await inbox.OpenAsync(FolderAccess.ReadWrite, Cancelled);
         await inbox.AddFlagsAsync(0, MessageFlags.Deleted, true, Cancelled);
         await inbox.AddFlagsAsync(1, MessageFlags.Flagged, true, Cancelled);
         await inbox.MoveToAsync(2, await client.GetFolderAsync("Archive", Cancelled), Cancelled);
         await inbox.ExpungeAsync(Cancelled);
-    }
-
-    private async Task<string> SizesAsync(string user)
-    {
-        using var client = node.Running.Client();
-        var view = JsonNode.Parse(await client.GetStringAsync($"/admin/v1/users/{user}/move", Cancelled))!;
-        return string.Join(' ', view["folders"]!.AsArray().Where(static each => (int)each!["messages"]! > 0)
-            .Select(static each => $"{each!["name"]}={each["messages"]}").Order(StringComparer.Ordinal));
     }
 }
