@@ -69,10 +69,12 @@ internal sealed class LessonJobs(
             && FormattableString.Invariant($"{options.LessonsMin} {started:d} {counts.Identity}") is var identity
             && identity != state.Lessons)
         {
-            var model = JunkTraining.Train(await lessons.ListSamplesAsync(due, cancellationToken), options.LessonsMin);
+            var samples = await lessons.ListSamplesAsync(due, cancellationToken);
+            var began = time.GetTimestamp();
+            var model = JunkTraining.Train(samples, options.LessonsMin);
+            _nextTraining = started + (time.GetElapsedTime(began) * TrainingPauseFactor);
             await models.SaveAsync(model, identity, cancellationToken);
             await classifier.LoadAsync(cancellationToken);
-            _nextTraining = started + ((time.GetUtcNow() - started) * TrainingPauseFactor);
         }
 
         return JobStep.MoreIf(unread.Length == BatchLessons);

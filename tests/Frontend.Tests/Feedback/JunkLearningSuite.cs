@@ -4,6 +4,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quarantine;
 using MailCluster.Frontend.Tests.Sieve;
 using MailCluster.Intake.JunkControl;
+using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Learning;
 using MailKit;
 using Xunit;
@@ -14,7 +15,36 @@ namespace MailCluster.Frontend.Tests.Feedback;
 public sealed class SqliteJunkLearningTests(SqliteFeedbackNode node) : JunkLearningSuite(node);
 
 [Collection(nameof(PostgresFeedbackNode))]
-public sealed class PostgresJunkLearningTests(PostgresFeedbackNode node) : JunkLearningSuite(node);
+public sealed class PostgresJunkLearningTests(PostgresFeedbackNode node) : JunkLearningSuite(node)
+{
+    [Fact]
+    public async Task Opting_out_also_deletes_a_lesson_that_a_job_has_locked()
+    {
+        var domain = await Node.AddTenantAsync();
+        var ann = $"ann@{domain}";
+        await Node.AppendAsync(ann, "INBOX", ["offer"]);
+        await MoveAsync(ann, "INBOX", "Junk", 0);
+        var account = await AccountAsync(ann);
+        var (locked, release) = (new TaskCompletionSource<long?>(), new TaskCompletionSource<bool>());
+        var job = Node.Service<ISqlEngine>().WriteAsync(
+            async session =>
+            {
+                locked.SetResult(await session.NumberAsync(
+                    "SELECT id FROM junk_lesson WHERE mailbox = $1 FOR UPDATE", account.Id.Value));
+                return await release.Task;
+            },
+            Cancelled);
+        Assert.NotNull(await locked.Task);
+
+        var optOut = Node.Service<JunkModelStore>().SetOptedOutAsync(account.Tenant, isOut: true, Cancelled);
+        await FeedbackNode.UntilAsync(async () =>
+            await Node.SqlAsync("SELECT '' FROM tenant_junk_opt_out WHERE tenant = $1", account.Tenant.Value) is [_]);
+        release.SetResult(true);
+        await Task.WhenAll(job, optOut);
+
+        Assert.Empty(await LessonsAsync(ann));
+    }
+}
 
 public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
 {

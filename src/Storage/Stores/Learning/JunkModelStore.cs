@@ -11,6 +11,13 @@ internal sealed record JunkModelState(long Seed, long Version, string Lessons);
 /// <summary>Stores the classifier's model, and the tenants that have opted out of it.</summary>
 internal sealed class JunkModelStore : IDisposable
 {
+    private const string LessonsOfTenant =
+        "SELECT l.id FROM junk_lesson l WHERE EXISTS "
+        + "(SELECT 1 FROM account a WHERE a.id = l.mailbox AND a.tenant = $1)";
+
+    private const string DeleteVerdicts =
+        "DELETE FROM sender_verdict WHERE mailbox IN (SELECT id FROM account WHERE tenant = $1)";
+
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
 
     private readonly ISqlEngine _engine;
@@ -49,8 +56,9 @@ internal sealed class JunkModelStore : IDisposable
     }
 
     /// <summary>Opting out also deletes the users' lessons and verdicts. All nodes are notified.</summary>
-    public Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken) =>
-        _engine.ChangeAsync(
+    public async Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken)
+    {
+        await _engine.ChangeAsync(
             DirectoryScope.Of(tenant),
             async session => !isOut
                 ? await session.RunAsync("DELETE FROM tenant_junk_opt_out WHERE tenant = $1", tenant.Value)
@@ -59,13 +67,38 @@ internal sealed class JunkModelStore : IDisposable
                     "INSERT INTO tenant_junk_opt_out (tenant) SELECT id FROM tenant WHERE id = $1 "
                     + "ON CONFLICT DO NOTHING", tenant.Value).ConfigureAwait(false)
                 + await session.RunAsync(
-                    "DELETE FROM sender_verdict WHERE mailbox IN (SELECT id FROM account WHERE tenant = $1)",
-                    tenant.Value).ConfigureAwait(false)
-                + await session.RunAsync(
-                    "DELETE FROM junk_lesson WHERE id IN (SELECT l.id FROM junk_lesson l WHERE EXISTS "
-                    + "(SELECT 1 FROM account a WHERE a.id = l.mailbox AND a.tenant = $1) FOR UPDATE SKIP LOCKED)",
-                    tenant.Value).ConfigureAwait(false),
-            static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken);
+                    $"DELETE FROM junk_lesson WHERE id IN ({LessonsOfTenant} FOR UPDATE SKIP LOCKED)", tenant.Value)
+                    .ConfigureAwait(false)
+                + await session.RunAsync(DeleteVerdicts, tenant.Value).ConfigureAwait(false),
+            static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken).ConfigureAwait(false);
+        if (isOut)
+        {
+            await DeleteSkippedAsync(tenant, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     public void Dispose() => _engine.LimitsChanged -= OptedOut.Clear;
+
+    /// <summary>
+    /// Deletes the lessons that were locked, and the verdicts that came from them. A transaction that waited for
+    /// several lessons could deadlock with a commit, so each has its own.
+    /// </summary>
+    private async Task DeleteSkippedAsync(TenantId tenant, CancellationToken cancellationToken)
+    {
+        var skipped = await _engine.ReadAsync(
+            session => session.ListAsync(LessonsOfTenant, static row => row.Number(0), tenant.Value),
+            cancellationToken).ConfigureAwait(false);
+        foreach (var id in skipped)
+        {
+            await _engine.WriteAsync(
+                session => session.RunAsync("DELETE FROM junk_lesson WHERE id = $1", id), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        if (!skipped.IsEmpty)
+        {
+            await _engine.WriteAsync(session => session.RunAsync(DeleteVerdicts, tenant.Value), cancellationToken)
+                .ConfigureAwait(false);
+        }
+    }
 }
