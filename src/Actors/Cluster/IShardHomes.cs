@@ -102,6 +102,9 @@ public interface IShardResidents
     /// </summary>
     Task LeaveAsync(ImmutableArray<ShardEpoch> shards, CancellationToken cancellationToken);
 
+    /// <summary>Returns whether <see cref="LeaveAsync"/> has to reserve outbound mail that is being sent.</summary>
+    internal bool IsSendingFor(ImmutableArray<ShardEpoch> shards) => false;
+
     /// <summary>Called when the shards were handed over or lost. Their in-memory state must be discarded.</summary>
     void Left(ImmutableArray<ShardEpoch> shards);
 }

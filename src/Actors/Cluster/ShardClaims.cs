@@ -9,6 +9,12 @@ namespace MailCluster.Actors.Cluster;
 /// </summary>
 internal sealed class ShardClaims
 {
+    /// <summary>
+    /// How long a handoff waits for the commit that keeps the new owner from sending a message again. It leaves a slow
+    /// database time to release the shards within Akka's handoff timeout.
+    /// </summary>
+    private static readonly TimeSpan SendingPatience = TimeSpan.FromSeconds(2);
+
     private readonly MemberDependencies _dependencies;
     private readonly NodeLease _lease;
     private readonly ShardOwners _owners;
@@ -161,14 +167,16 @@ internal sealed class ShardClaims
 
     private async Task LeaveAsync(IShardResidents residents, ImmutableArray<ShardEpoch> shards)
     {
-        using var timeout = new CancellationTokenSource(_dependencies.Options.LeavePatience, _dependencies.Time);
+        var usual = _dependencies.Options.LeavePatience;
+        var patience = usual < SendingPatience && residents.IsSendingFor(shards) ? SendingPatience : usual;
+        using var timeout = new CancellationTokenSource(patience, _dependencies.Time);
         try
         {
             await residents.LeaveAsync(shards, timeout.Token).WaitAsync(timeout.Token);
         }
         catch (OperationCanceledException)
         {
-            ClusterLog.LeftUndone(_dependencies.Log, shards.Length, _dependencies.Options.LeavePatience);
+            ClusterLog.LeftUndone(_dependencies.Log, shards.Length, patience);
         }
         catch (Exception failure)
         {

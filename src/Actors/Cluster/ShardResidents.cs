@@ -32,6 +32,9 @@ public sealed class ShardResidents(params ImmutableArray<IShardResidents> reside
         }
     }
 
+    bool IShardResidents.IsSendingFor(ImmutableArray<ShardEpoch> shards) =>
+        residents.Any(resident => resident.IsSendingFor(shards));
+
     public void Left(ImmutableArray<ShardEpoch> shards)
     {
         foreach (var resident in residents)

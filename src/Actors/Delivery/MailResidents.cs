@@ -29,6 +29,9 @@ public sealed class MailResidents(MailboxRegion region, Spool spool, OutboundMai
         return outbound is null ? mailboxes : Task.WhenAll(mailboxes, outbound.LeaveAsync(numbers));
     }
 
+    bool IShardResidents.IsSendingFor(ImmutableArray<ShardEpoch> shards) =>
+        outbound?.IsSendingFor(shards.Select(static shard => shard.Shard.Number).ToHashSet()) is true;
+
     public void Left(ImmutableArray<ShardEpoch> shards)
     {
         region.Left(shards);

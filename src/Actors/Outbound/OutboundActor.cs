@@ -363,10 +363,18 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
         }
     }
 
+    /// <summary>Callers drop a domain that is not ours. If only the lease is late, an early scan finds it.</summary>
     private bool IsHome(string domain)
     {
         var shard = QueueKey.ShardOf(domain);
-        return !_leaving.Contains(shard) && _owners.Find(new ShardId(0, shard)).Kind == HomeKind.Here;
+        var kind = _owners.Find(new ShardId(0, shard)).Kind;
+        if (kind == HomeKind.Unknown && _dependencies.Time.GetUtcNow() + FailedLookPause is var soon
+            && soon < _nextLook)
+        {
+            _nextLook = soon;
+        }
+
+        return !_leaving.Contains(shard) && kind == HomeKind.Here;
     }
 
     /// <param name="NotificationsSent">The number of notifications sent to the actor.</param>

@@ -102,6 +102,8 @@ public sealed class OutboundMail
 
     internal void ShardsAcquired() => _actor?.Tell(OutboundProtocol.ShardsAcquired.Instance);
 
+    internal bool IsSendingFor(IReadOnlySet<int> shards) => _inTransfer.NeedsReservation(shards);
+
     /// <summary>Prepares to hand these shards to other nodes.</summary>
     internal Task LeaveAsync(ImmutableHashSet<int> shards)
     {

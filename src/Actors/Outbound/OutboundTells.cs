@@ -133,7 +133,7 @@ public sealed partial class OutboundTells
         var queue = new QueueKey(arrived.Domain, new TenantId(arrived.Tenant));
 
         // If the domain has just moved, its new owner finds the mail in its own scan.
-        if (_relay!.Owners.Find(new ShardId(0, queue.Shard)).Kind == HomeKind.Here)
+        if (_relay!.Owners.Find(new ShardId(0, queue.Shard)).Kind is HomeKind.Here or HomeKind.Unknown)
         {
             if (arrived.IsWithdrawn)
             {

@@ -18,6 +18,11 @@ internal sealed class RowsInTransfer(ICommitter committer, OutboundTells notific
     /// <summary>How long a server may take to reply to the end of data (RFC 5321 §4.5.3.2.6).</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(10);
 
+    /// <summary>If this node dies, the new owner sends the rows after this time.</summary>
+    private static readonly TimeSpan ReservedTime = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan RenewalInterval = ReservedTime / 3;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<SpoolId, Entry> _entries = [];
     private bool _isStopping;
@@ -68,26 +73,17 @@ internal sealed class RowsInTransfer(ICommitter committer, OutboundTells notific
         }
     }
 
-    /// <summary>Defers the rows of moving shards that the server may accept, until the reply timeout.</summary>
+    public bool NeedsReservation(IReadOnlySet<int> shards) => Unreserved(shards).Count > 0;
+
+    /// <summary>Defers the rows of moving shards for as long as the server may still accept them.</summary>
     public async Task ReserveAsync(IReadOnlySet<int> shards)
     {
-        if (Unreserved(shards).Count == 0)
+        if (NeedsReservation(shards))
         {
-            return;
-        }
-
-        await Task.Delay(CancelTime, time, CancellationToken.None);
-        var unit = new CommitUnit(1);
-        List<Entry> entries;
-        lock (_gate)
-        {
-            entries = Unreserved(shards);
-            entries.ForEach(entry => entry.Reservation = unit.Completion);
-        }
-
-        if (entries.Count > 0)
-        {
-            await DeferAsync(unit, entries, time.GetUtcNow() + AnswerTime, Reserved);
+            await Task.Delay(CancelTime, time, CancellationToken.None);
+            var entries = Unreserved(shards);
+            await ExtendAsync(entries);
+            _ = RenewAsync(entries);
         }
     }
 
@@ -130,6 +126,30 @@ internal sealed class RowsInTransfer(ICommitter committer, OutboundTells notific
         }
     }
 
+    private async Task RenewAsync(List<Entry> entries)
+    {
+        var began = time.GetTimestamp();
+        while (entries.Count > 0 && time.GetElapsedTime(began) < AnswerTime)
+        {
+            await Task.Delay(RenewalInterval, time, CancellationToken.None);
+            await ExtendAsync(entries);
+        }
+    }
+
+    /// <summary>Drops the entries whose transfers are over, and reserves the others.</summary>
+    private Task ExtendAsync(List<Entry> entries)
+    {
+        var unit = new CommitUnit(1);
+        lock (_gate)
+        {
+            entries.RemoveAll(static entry => entry.IsUnsent || entry.Ended.Task.IsCompleted);
+            entries.ForEach(entry => entry.Reservation = unit.Completion);
+        }
+
+        return entries.Count == 0 ? Task.CompletedTask
+            : DeferAsync(unit, entries, time.GetUtcNow() + ReservedTime, Reserved);
+    }
+
     private List<Entry> Unreserved(IReadOnlySet<int> shards)
     {
         lock (_gate)
@@ -145,8 +165,8 @@ internal sealed class RowsInTransfer(ICommitter committer, OutboundTells notific
     }
 
     /// <summary>
-    /// Like an operator's retry, this write is not bound to the shard's epoch. A handoff does not wait for a slow
-    /// commit, and a reservation ends when another node owns the shard.
+    /// Like an operator's retry, this write is not bound to the shard's epoch. A reservation is renewed and ended
+    /// while another node owns the shard.
     /// </summary>
     private Task<CommitOutcome> DeferAsync(CommitUnit unit, List<Entry> entries, DateTimeOffset next, string? reason)
     {
@@ -165,7 +185,7 @@ internal sealed class RowsInTransfer(ICommitter committer, OutboundTells notific
         /// <summary>True if the transfer is over, and the server has not accepted the row.</summary>
         public bool IsUnsent { get; set; }
 
-        /// <summary>The write that reserves the row, or null if its shard has not moved.</summary>
+        /// <summary>The last write that reserves the row, or null if its shard has not moved.</summary>
         public Task? Reservation { get; set; }
     }
 }

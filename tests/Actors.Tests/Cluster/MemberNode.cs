@@ -43,6 +43,8 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
     /// <summary>How long the node's actors take to leave a shard.</summary>
     public TimeSpan LeaveTime { get; set; } = TimeSpan.FromMilliseconds(5);
 
+    public bool IsSending { get; set; }
+
     public ImmutableArray<NodeRow> Expected { get; private set; } = [];
 
     public List<NodePeer> Fences { get; } = [];
@@ -112,6 +114,8 @@ internal sealed class MemberNode : IShardResidents, IFenceTaker, IClusterSystems
         Told.Add($"leave {shards.Length}");
         return Task.Delay(LeaveTime, Time, cancellationToken);
     }
+
+    bool IShardResidents.IsSendingFor(ImmutableArray<ShardEpoch> shards) => IsSending;
 
     public void Left(ImmutableArray<ShardEpoch> shards)
     {

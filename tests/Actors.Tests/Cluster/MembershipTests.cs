@@ -68,6 +68,22 @@ public sealed class MembershipTests
         Assert.Single(run.Database.Read().Nodes, node => node.State == NodeState.Down);
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(60, 2)]
+    public void A_handoff_waits_up_to_two_seconds_for_the_reservation_of_outbound_mail(int needed, double waited)
+    {
+        using var run = new MembershipRun(1, shards: 128);
+        run.StartAll(2);
+        var leaving = run.Nodes[0];
+        (leaving.LeaveTime, leaving.IsSending) = (TimeSpan.FromSeconds(needed), true);
+
+        run.Begin(() => leaving.Members.DrainAsync(CancellationToken.None));
+        run.Until(() => run.Count(run.Nodes[1]) == 128, s_timeout);
+
+        Assert.InRange(run.Homeless.TotalSeconds, waited, waited + 0.3);
+    }
+
     [Theory, MemberData(nameof(Seeds))]
     public void A_drain_makes_no_shard_unavailable_for_longer_than_500_ms_and_leaves_none_behind(int seed)
     {

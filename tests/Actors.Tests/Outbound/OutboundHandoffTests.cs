@@ -62,6 +62,34 @@ public sealed class OutboundHandoffTests : IDisposable
     }
 
     [Fact]
+    public void A_reservation_is_short_and_is_renewed_while_the_transfer_runs()
+    {
+        Leave();
+
+        for (var second = 0; second < 110; second++)
+        {
+            Pass(1);
+            var left = _run.Store.Spool.Rows.Values.First().NextAttempt - _run.Scheduler.Time.GetUtcNow();
+            Assert.InRange(left!.Value.TotalSeconds, 15, 30);
+        }
+    }
+
+    [Fact]
+    public void A_retry_that_becomes_due_while_the_lease_is_late_is_made_soon_after_its_renewal()
+    {
+        _run.Hosts.Judge = static _ => new(RecipientFate.Deferred, new(451, "4.7.1", "Later"));
+        Pass(200);
+        _owners.HasLease = false;
+        Pass((_run.Store.Spool.Rows.Values.First().NextAttempt!.Value - _run.Scheduler.Time.GetUtcNow()).TotalSeconds);
+        Pass(1);
+        _owners.HasLease = true;
+
+        Pass(10);
+
+        Assert.Equal(2, _run.Hosts.Transfers.Count);
+    }
+
+    [Fact]
     public void A_handoff_does_not_overwrite_a_deferral_that_is_being_committed()
     {
         _run.Hosts.Judge = static _ => new(RecipientFate.Deferred, new(451, "4.7.1", "Later"));
