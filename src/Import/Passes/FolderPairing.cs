@@ -91,7 +91,7 @@ internal static class FolderPairing
             {
                 var (kept, size) = (shared.GetValueOrDefault(link.Folder), sizes.GetValueOrDefault(link.Folder));
                 return link.Folder == folder.RecognizedAs || kept * 2 > size
-                    || (isUnique && (link.Source == history.Source || kept > 0 || size == 0));
+                    || (isUnique && (link.Source == history.Source || size == 0));
             }
         }
     }

@@ -115,7 +115,7 @@ internal sealed class FolderHomes
             orderby votes descending
             select (Folder: folder, Number: number);
         Dictionary<ListedFolder, PassFolder> renamed = [];
-        foreach (var (folder, number) in choices.ToList())
+        foreach (var (folder, number) in choices.Concat(FindEmptied(free.Values, candidates)).ToList())
         {
             if (!renamed.ContainsKey(folder) && free.Remove(number, out var row))
             {
@@ -131,6 +131,27 @@ internal sealed class FolderHomes
             where each.Fault is null
             from other in byUid[(number, each.Message.Uid)]
             select each.Match == other || each.HasContentOf(other) ? 1 : -1).Sum();
+    }
+
+    /// <summary>
+    /// Finds the renames after which no old UID is left. At least half of the old folder's mail must be at the source,
+    /// and the only folder there with its UIDVALIDITY must continue its UIDs.
+    /// </summary>
+    private IEnumerable<(ListedFolder Folder, int Number)> FindEmptied(
+        IEnumerable<PassFolder> free, List<Candidate> candidates)
+    {
+        var moved = ByFolder.Keys.SelectMany(static folder => folder.Messages)
+            .Select(message => _history.FindMoved(message)?.Here).OfType<MarkedMessage>()
+            .Concat(candidates.Where(static each => each.IsMatched).Select(static each => each.State))
+            .CountBy(static state => state.Folder).ToDictionary();
+        var byValidity = ByFolder.Keys.ToLookup(static folder => folder.Source.UidValidity);
+        return
+            from folder in _newNames
+            where byValidity[folder.Source.UidValidity].Count() == 1
+            join row in free on folder.Source.UidValidity equals row.UidValidity
+            where moved.TryGetValue(row.Number, out var count) && count * 2 >= row.Messages
+                && (folder.Messages.Min(static each => (uint?)each.Uid) ?? folder.Source.UidNext) >= row.UidNext
+            select (folder, row.Number);
     }
 
     /// <summary>Counts the folder's messages that marks show to be here under the same UID, by folder here.</summary>

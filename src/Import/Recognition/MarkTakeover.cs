@@ -64,6 +64,9 @@ internal sealed class MarkTakeover(
     {
         var validity = folder.Source.UidValidity;
         var next = Math.Max(folder.Source.UidNext, folder.Messages.Max(static each => (uint?)each.Uid) ?? 0);
+
+        // An interrupted pass may have linked the folder by its special use, beside another source's folder.
+        var isLinked = _links[row.Number].Any(link => link.Source == history.Source);
         return
         [
             .. from each in left
@@ -72,7 +75,7 @@ internal sealed class MarkTakeover(
             where each.Mark is null ? wasThere && here.IsArriving && each.State.Number < newest
                 : (wasThere || (validity == 0 && history.Sources.Contains(each.Origin)))
                     && _links[row.Number].Where(link => link.Source == each.Origin).ToList() is [var only]
-                    && only.UidValidity == validity
+                    && only.UidValidity == validity && (!isLinked || only.HadName(folder.Folder.Name))
             select each,
         ];
     }
@@ -111,6 +114,7 @@ internal sealed class MarkTakeover(
     private void Link(ListedFolder folder, PassFolder row, bool isConfirmed)
     {
         var former = _links[row.Number].FirstOrDefault(link => IsFormer(link.Source));
+        folder.RecognizedAs = former is not null && homes.SharesUids(folder) ? row.Number : null;
         if ((former is null && !isConfirmed) || _links[row.Number].Any(link => history.Sources.Contains(link.Source)))
         {
             return;

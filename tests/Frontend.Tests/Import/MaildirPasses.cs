@@ -30,7 +30,8 @@ public abstract class MaildirPasses(ManagedNode node) : IAsyncLifetime
         return ValueTask.CompletedTask;
     }
 
-    protected static string Counts(JsonNode report) => $"{report["imported"]} {report["recognized"]} {report["deleted"]}";
+    protected static string Counts(JsonNode report) =>
+        $"{report["imported"]} {report["recognized"]} {report["deleted"]}";
 
     /// <summary>Replaces a folder. Each letter is a body, its position is the UID, and "-" was deleted.</summary>
     protected static string Write(string path, int validity, string bodies, string host = "old")

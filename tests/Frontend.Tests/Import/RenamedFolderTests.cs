@@ -52,6 +52,24 @@ public sealed class RenamedFolderTests(SqliteNode node) : MaildirPasses(node)
         Assert.Equal(sizes, await SizesAsync(Ann));
     }
 
+    [Theory]
+    [InlineData("copy", 1, "abcd", "----x", "INBOX=4 Office=1")]
+    [InlineData("copy", 1, "abc", "----x", "INBOX=3 Office=1 Work=3")]
+    [InlineData("copy", 1, "abcd", "x", "INBOX=4 Office=1 Work=2")]
+    [InlineData("old", 2, "ab", "c---", "INBOX=2 Office=1")]
+    public async Task A_rename_needs_an_old_UID_or_half_of_the_old_mail(
+        string host, int ofInbox, string inbox, string office, string sizes)
+    {
+        Write($"{Write(Root, ofInbox, "ab")}/.Work", 2, "cdef");
+        await PassAsync(Root);
+        var copy = Write($"{Top}/copy", ofInbox, inbox, host);
+        Write($"{copy}/.Office", 2, office, host);
+
+        await PassAsync(copy, "--mirror", "--yes");
+
+        Assert.Equal(sizes, await SizesAsync(Ann));
+    }
+
     [Fact]
     public async Task A_renamed_folder_takes_no_identical_copy_out_of_an_unlisted_folder()
     {
