@@ -41,7 +41,7 @@ public sealed class OutboundDrainTests
         Submission.Send(other, 1, Text, "c@slow.test");
         Until.True(() => Recipients().Contains("c@slow.test"), "the new owner has read the queue");
         session.Ask("QUIT", "+OK");
-        Until.True(() => owner.Log.Contains("Drained after", StringComparison.Ordinal), "the old owner is about to exit");
+        Until.True(() => owner.Log.Contains("Drained after", StringComparison.Ordinal), "the old owner is exiting");
         replies[0].SetResult(null);
         replies[1].SetResult("450 4.2.0 not now");
 

@@ -201,6 +201,7 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
 
     private void LookSoon()
     {
+        _nextLook = _dependencies.Time.GetUtcNow() + _dependencies.Options.LookInterval;
         _looksAgain = _isLooking;
         if (!_isLooking)
         {
@@ -211,7 +212,6 @@ internal sealed class OutboundActor : UntypedActor, IWithTimers
     private void Look(QueueKey? from)
     {
         (_isLooking, _looksAgain) = (true, false);
-        _nextLook = _dependencies.Time.GetUtcNow() + _dependencies.Options.LookInterval;
         LookAsync(from).PipeTo(
             Self, useConfigureAwait: true, success: static page => new OutboundProtocol.Looked(page),
             failure: failure =>

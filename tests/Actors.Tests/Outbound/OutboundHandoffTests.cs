@@ -25,21 +25,32 @@ public sealed class OutboundHandoffTests : IDisposable
 
     public void Dispose() => _run.Dispose();
 
-    [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 2)]
-    public void A_message_awaiting_its_250_during_a_drain_stays_with_the_old_owner(bool dies, int transfers)
+    [Fact]
+    public void A_message_awaiting_its_250_during_a_drain_stays_with_the_old_owner()
     {
         Leave();
         _run.Owners = LoneHomes.Instance;
-        Action takeOver = dies ? _run.Start : _run.StartAnother;
-        takeOver();
+        _run.StartAnother();
 
-        Pass(9 * 60);
+        Pass(20 * 60);
+
+        Assert.Equal((1, 1), (_run.Hosts.Transfers.Count, _run.Hosts.Taken("bob@a.test")));
+        Assert.Empty(_run.Store.Spool.Rows);
+    }
+
+    [Fact]
+    public void The_new_owner_sends_a_reserved_message_30_seconds_after_the_old_one_has_died()
+    {
+        Leave();
+        _run.Store.Crash(durable: 0);
+        _run.Owners = LoneHomes.Instance;
+        _run.Start();
+
+        Pass(29);
         Assert.Single(_run.Hosts.Transfers);
-        Pass(10 * 60);
+        Pass(2 + 120);
 
-        Assert.Equal((transfers, 1), (_run.Hosts.Transfers.Count, _run.Hosts.Taken("bob@a.test")));
+        Assert.Equal((2, 1), (_run.Hosts.Transfers.Count, _run.Hosts.Taken("bob@a.test")));
         Assert.Empty(_run.Store.Spool.Rows);
     }
 
