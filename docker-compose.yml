@@ -50,7 +50,7 @@ x-node-environment: &node-environment
   MailCluster__Store__MasterKeyFile: ${MAILCLUSTER_MASTER_KEY:+/run/secrets/master_key}
   MailCluster__Junk__Rspamd__Milter: ${MAILCLUSTER_RSPAMD:+rspamd:11332}
   MailCluster__Junk__Rspamd__Url: ${MAILCLUSTER_RSPAMD:+http://rspamd:11334}
-  # The public name of this machine, for mail clients and MX records (docs/discovery.md).
+  # The public name of this machine, for mail clients and MX records (docs/clients.md).
   # MailCluster__Discovery__HostName: mail.example.org
   # MailCluster__Outbound__Exchangers__0: mail.example.org
   # Certificates by ACME (docs/tls.md).
@@ -128,7 +128,7 @@ services:
       edge:
         ipv4_address: 172.28.25.10
 
-  # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/webmail.md).
+  # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/clients.md).
   webmail:
     image: roundcube/roundcubemail:1.6.19-apache
     profiles: [webmail]

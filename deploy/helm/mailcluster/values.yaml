@@ -68,7 +68,7 @@ ingress:
   # The networks of the controller's pods, such as [10.244.0.0/16]. Their X-Forwarded-For headers are trusted.
   trustedProxies: []
 
-# Roundcube, with filters and password change (docs/webmail.md).
+# Roundcube, with filters and password change (docs/clients.md).
 webmail:
   enabled: false
   # This tag follows the releases of Roundcube 1.6. Set an exact version to choose when to upgrade.

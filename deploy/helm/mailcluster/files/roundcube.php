@@ -1,5 +1,5 @@
 <?php
-// Roundcube's settings for MailCluster, with filters and password change (docs/webmail.md). Compose and the chart mount
+// Roundcube's settings for MailCluster, with filters and password change (docs/clients.md). Compose and the chart mount
 // this file. Elsewhere, include it at the end of config.inc.php. It reads MAILCLUSTER_* variables from the environment.
 
 (static function (array &$config) {
