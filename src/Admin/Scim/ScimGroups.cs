@@ -14,18 +14,12 @@ internal sealed class ScimGroups(ScimStore store, GroupOperations groups) : ISci
     /// <summary>A page ends early once its groups have this many members.</summary>
     private const int PageMembersMax = 20_000;
 
-    public async Task<ScimReply> ListAsync(ScimRequest request, ScimFilter? filter)
+    public async Task<ScimReply> ListAsync(ScimRequest request, IReadOnlyList<ScimFilter> filter)
     {
-        var selection = filter switch
-        {
-            null => new(request.Tenant),
-            { Attribute: "displayname" } => ScimSelection.GroupByName(request.Tenant, filter.Value),
-            { Attribute: "externalid" } => ScimSelection.ByExternalId(request.Tenant, filter.Value),
-            _ => null,
-        };
+        var selection = ScimSearch.OfGroups(request.Tenant, filter);
         if (selection is null)
         {
-            return ScimReply.BadFilter("displayName and externalId");
+            return ScimReply.BadFilter("id, displayName, externalId and members");
         }
 
         var (total, page) =

@@ -56,14 +56,15 @@ internal sealed record ScimReply(int Status, JsonObject? Body = null, string? Lo
     public static ScimReply Taken(string name) => Of(new ScimError(409, "uniqueness", $"{name} exists already."));
 
     public static ScimReply BadFilter(string attributes) => Of(new ScimError(
-        400, "invalidFilter", $"Only filters of the form ATTRIBUTE eq \"VALUE\" are supported, on {attributes}."));
+        400, "invalidFilter",
+        $"Join at most {ScimFilter.TermsMax} terms ATTRIBUTE eq \"VALUE\" with \"and\", on {attributes}."));
 }
 
 /// <summary>The users or the groups of a tenant.</summary>
 internal interface IScimResources
 {
-    /// <param name="filter">Null lists all.</param>
-    Task<ScimReply> ListAsync(ScimRequest request, ScimFilter? filter);
+    /// <param name="filter">The comparisons that must all hold.</param>
+    Task<ScimReply> ListAsync(ScimRequest request, IReadOnlyList<ScimFilter> filter);
 
     Task<ScimReply> GetAsync(ScimRequest request, long id);
 

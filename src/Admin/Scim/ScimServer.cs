@@ -83,8 +83,8 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
         switch (method, segment)
         {
             case ("GET", null):
-                return filter.Length == 0 ? await resources.ListAsync(request, null)
-                    : await resources.ListAsync(request, ScimFilter.Parse(filter) ?? new("", ""));
+                return filter.Length == 0 ? await resources.ListAsync(request, [])
+                    : await resources.ListAsync(request, ScimFilter.ParseAll(filter) ?? [new("", "")]);
             case ("GET", _):
                 return await resources.GetAsync(request, id);
             case ("DELETE", not null):

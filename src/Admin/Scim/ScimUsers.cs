@@ -18,20 +18,12 @@ internal sealed class ScimUsers(
     ScimStore store, CallerDirectory lookup, UserOperations users, NameOperations names, RenameOperations renames)
     : IScimResources
 {
-    public async Task<ScimReply> ListAsync(ScimRequest request, ScimFilter? filter)
+    public async Task<ScimReply> ListAsync(ScimRequest request, IReadOnlyList<ScimFilter> filter)
     {
-        var selection = filter switch
-        {
-            null => new(request.Tenant),
-            { Attribute: "username" or "emails.value" or "emails[type eq \"work\"].value" } =>
-                ScimSelection.ById(request.Tenant, await FindIdAsync(request, filter.Value)),
-            { Attribute: "externalid" } => ScimSelection.ByExternalId(request.Tenant, filter.Value),
-            { Attribute: "displayname" } => ScimSelection.UserByName(request.Tenant, filter.Value),
-            _ => null,
-        };
+        var selection = await ScimSearch.OfUsersAsync(request, filter, lookup);
         if (selection is null)
         {
-            return ScimReply.BadFilter("userName, externalId and displayName");
+            return ScimReply.BadFilter("id, userName, emails, externalId, displayName and active");
         }
 
         var (total, page) =

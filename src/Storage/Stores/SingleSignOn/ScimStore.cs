@@ -5,20 +5,43 @@ using MailCluster.Shared.Scim;
 namespace MailCluster.Storage.Stores.SingleSignOn;
 
 /// <summary>Selects the users or the groups of a tenant.</summary>
-/// <param name="Column">The column that must have the value, or null for all rows. It is never a client's text.</param>
-internal sealed record ScimSelection(TenantId Tenant, string? Column = null, object? Value = null)
+/// <param name="Terms">All must hold. The SQL has "?" in place of the value, and is never a client's text.</param>
+internal sealed record ScimSelection(TenantId Tenant, params (string Sql, object Value)[] Terms)
 {
-    public string Condition => $"x.tenant = $1 AND {(Column is null ? "x.id > $2" : $"x.{Column} = $2")}";
+    public string Condition => "x.tenant = $1" + string.Concat(Terms.Select(static (term, index) =>
+        " AND " + term.Sql.Replace("?", FormattableString.Invariant($"${index + 2}"), StringComparison.Ordinal)));
 
-    public static ScimSelection ById(TenantId tenant, long id) => new(tenant, "id", id);
+    public object[] Values => [Tenant.Value, .. Terms.Select(static term => term.Value)];
 
-    public static ScimSelection ByExternalId(TenantId tenant, string id) => new(tenant, "external_id", id);
+    public static ScimSelection ById(TenantId tenant, long id) => new(tenant, ("x.id = ?", id));
+
+    /// <summary>No row has the number 0.</summary>
+    public static ScimSelection ByRow(TenantId tenant, long row) => new(tenant, ("x.id = ?", row));
+
+    public static ScimSelection ByExternalId(TenantId tenant, string id) => new(tenant, ("x.external_id = ?", id));
 
     public static ScimSelection UserByName(TenantId tenant, string name) =>
-        new(tenant, "folded_name", Folded.Person(name) ?? "");
+        new(tenant, ("x.folded_name = ?", Folded.Person(name) ?? ""));
+
+    public static ScimSelection UserByState(TenantId tenant, bool isActive) =>
+        new(tenant, ($"CAST(x.suspended AS integer) {(isActive ? "=" : "<>")} ?", 0L));
 
     public static ScimSelection GroupByName(TenantId tenant, string name) =>
-        new(tenant, "folded", Folded.Person(name) ?? "");
+        new(tenant, ("x.folded = ?", Folded.Person(name) ?? ""));
+
+    /// <summary>Removed users and shared mailboxes are not shown as members.</summary>
+    public static ScimSelection GroupByMember(TenantId tenant, long user) => new(
+        tenant,
+        ("x.id IN (SELECT m.user_group FROM account a JOIN group_member m ON m.account = a.id "
+            + "WHERE a.id = ? AND a.tenant = $1 AND a.is_shared = 0)", user));
+
+    /// <summary>
+    /// To keep the prepared statements few, the terms are sorted, and two values for one column select nothing.
+    /// </summary>
+    public ScimSelection And(ScimSelection other) =>
+        other.Terms.Except(Terms).Any(added => added.Sql.EndsWith('?') && Terms.Any(term => term.Sql == added.Sql))
+            ? ByRow(Tenant, 0)
+            : new(Tenant, [.. Terms.Union(other.Terms).OrderBy(static term => term.Sql, StringComparer.Ordinal)]);
 }
 
 /// <summary>Reads users and groups as SCIM shows them, and stores the attributes that only SCIM uses.</summary>
@@ -99,12 +122,13 @@ internal sealed class ScimStore(ISqlEngine engine)
         CancellationToken cancellationToken) => engine.ReadAsync(
         async session =>
         {
-            var (from, tenant, value) = (rows + selection.Condition, selection.Tenant.Value, selection.Value ?? 0L);
+            var (from, values) = (rows + selection.Condition, selection.Values);
+            var range = FormattableString.Invariant($"LIMIT ${values.Length + 1} OFFSET ${values.Length + 2}");
             return (
-                await session.NumberAsync($"SELECT count(*) {from}", tenant, value).ConfigureAwait(false) ?? 0,
+                await session.NumberAsync($"SELECT count(*) {from}", values).ConfigureAwait(false) ?? 0,
                 await session.ListAsync(
-                    $"SELECT {columns} {from} ORDER BY x.id LIMIT $3 OFFSET $4", read, tenant, value, (long)page.Limit,
-                    page.Skipped).ConfigureAwait(false));
+                    $"SELECT {columns} {from} ORDER BY x.id {range}", read, [.. values, (long)page.Limit, page.Skipped])
+                    .ConfigureAwait(false));
         },
         cancellationToken);
 }
