@@ -109,7 +109,7 @@ internal sealed class AdministratorOperations(
 
     /// <summary>A token that expires must not obtain a login that does not.</summary>
     internal static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
-        ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot manage administrators."));
+        ?? caller.RequireLasting("manage administrators");
 
     internal static Refusal? Check(string password) =>
         password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _) ? null : Refusal.Invalid(

@@ -37,9 +37,9 @@ internal sealed class AppPasswordOperations(
             return Refusal.NotFound("user", address);
         }
 
-        if (SharedMailboxOperations.RefuseCredential(account) is { } shared)
+        if ((SharedMailboxOperations.RefuseCredential(account) ?? caller.RequireForCredentials(account)) is { } refused)
         {
-            return shared;
+            return refused;
         }
 
         if (account.AppPasswords.Length >= AppPassword.CountMax)

@@ -2,6 +2,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Switches;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
@@ -22,6 +23,8 @@ internal sealed class SettingsImportOperations(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
         if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import)
+            ?? ProviderRules.RequireUpgrade(
+                upgrade, import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows))
             ?? SwitchOperations.RequireUpgrade(upgrade, SwitchedOffBy(import))) is { } refusal)
         {
             return refusal;
@@ -65,7 +68,7 @@ internal sealed class SettingsImportOperations(
 
     /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
     public static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
-        ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot import with --trust."));
+        ?? caller.RequireLasting("import with --trust");
 
     private static UserSwitches SwitchedOffBy(SettingsImport import) =>
         SwitchedOffBy(import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows));

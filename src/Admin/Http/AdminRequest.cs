@@ -69,7 +69,7 @@ internal sealed class AdminRequest(RoutePattern pattern, IgnoredParameters ignor
 
         if (request.Caller is not null)
         {
-            return null;
+            return request.Caller.RequireApiScope()?.ToProblem();
         }
 
         context.Response.Headers.WWWAuthenticate = header.Length == 0 ? "Bearer realm=\"mailcluster\""

@@ -12,12 +12,19 @@ internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvid
     /// <summary>Lets people and secret scanners recognize a token.</summary>
     private const string Prefix = "mct_";
 
+    /// <summary>
+    /// Version 0.7.0 does not know the scope "scim", and refuses a token of this form. The digest covers the prefix, so
+    /// the scope also survives an import that drops its column.
+    /// </summary>
+    private const string ScimPrefix = Prefix + "scim_";
+
     private const int Digits = 64;
 
     /// <summary>The time of the last use is stored at most this often.</summary>
     private static readonly TimeSpan s_useAccuracy = TimeSpan.FromHours(1);
 
-    public static string Make() => Prefix + RandomNumberGenerator.GetHexString(Digits, lowercase: true);
+    public static string Make(bool isForScim = false) =>
+        (isForScim ? ScimPrefix : Prefix) + RandomNumberGenerator.GetHexString(Digits, lowercase: true);
 
     /// <summary>A token has 256 random bits, so a fast hash protects it.</summary>
     public static byte[] Digest(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
@@ -33,7 +40,9 @@ internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvid
         }
 
         var (digest, now) = (Digest(token), time.GetUtcNow());
-        if (token.Length != Prefix.Length + Digits || !token.StartsWith(Prefix, StringComparison.Ordinal)
+        var isForScim = token.StartsWith(ScimPrefix, StringComparison.Ordinal);
+        if (token.Length != (isForScim ? ScimPrefix : Prefix).Length + Digits
+            || !token.StartsWith(Prefix, StringComparison.Ordinal)
             || await store.FindAsync(digest, cancellationToken) is not { IsTenantSuspended: false } row
             || row.Expires <= now)
         {
@@ -54,7 +63,7 @@ internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvid
 
         return new Caller((Role)row.Role, row.Tenant, $"token {row.Name}")
         {
-            CanWrite = row.CanWrite, Expires = row.Expires,
+            CanWrite = row.CanWrite, Expires = row.Expires, IsForScimOnly = isForScim || row.IsForScim,
         };
     }
 }

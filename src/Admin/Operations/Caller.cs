@@ -29,6 +29,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>False for a token with the scope "read".</summary>
     public bool CanWrite { get; init; } = true;
 
+    /// <summary>True for a token with the scope "scim". It may do nothing until the SCIM server clears this.</summary>
+    public bool IsForScimOnly { get; init; }
+
     /// <summary>When the caller's token expires. It cannot create credentials that last longer.</summary>
     public DateTimeOffset? Expires { get; init; }
 
@@ -81,14 +84,26 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
                 ? Refusal.HostOnly : Refusal.Forbidden($"The role {Role.Name()} cannot do this.");
         }
 
-        return CanWrite || permission
+        return RequireApiScope() ?? (CanWrite || permission
             is Permission.ReadMailbox or Permission.ReadTenant or Permission.ReadAccess or Permission.ReadHost
-            ? null : s_readOnly;
+            ? null : s_readOnly);
     }
+
+    public Refusal? RequireApiScope() => IsForScimOnly ? Refusal.Forbidden("This token works only for SCIM.") : null;
+
+    /// <summary>
+    /// Refuses a token that would expire before the access that it creates. Every operation calls this that can yield
+    /// an administrator, a token, a login provider or a master login.
+    /// </summary>
+    /// <param name="action">Completes the sentence "A token that expires cannot".</param>
+    /// <param name="until">The end of the new access, or null if it has none.</param>
+    public Refusal? RequireLasting(string action, DateTimeOffset? until = null) =>
+        Expires is null || until <= Expires ? null : Refusal.Forbidden($"A token that expires cannot {action}.");
 
     /// <summary>Refuses a caller who could gain a master login by replacing this user's credentials.</summary>
     public Refusal? RequireForCredentials(AccountRecord user) =>
-        !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
+        !user.IsMaster || Account == user.Id ? null
+        : May(Permission.GrantMasterLogin) ? RequireLasting("change the credentials of a user with a master login")
         : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
 
     /// <summary>Whether the caller can reach the objects of this tenant. Null means those of the host.</summary>

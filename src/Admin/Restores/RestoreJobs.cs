@@ -35,6 +35,12 @@ internal sealed partial class RestoreJobs(
         Caller caller, string backup, BackupStart start, bool revives, bool isDryRun,
         CancellationToken cancellationToken)
     {
+        // Even the restore of one mailbox adds its tenant if that is missing.
+        if (!isDryRun && caller.RequireLasting("restore a backup, which can add administrators") is { } denied)
+        {
+            return denied;
+        }
+
         if (resources.Reason is { } shortage)
         {
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);

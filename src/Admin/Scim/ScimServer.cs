@@ -124,6 +124,7 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
             return ScimReply.Of(new ScimError(401, null, "Send a tenant's API token as \"Authorization: Bearer\"."));
         }
 
+        caller = caller with { IsForScimOnly = false };
         var permission = HttpMethods.IsGet(http.Request.Method) ? Permission.ReadTenant : Permission.ChangeTenant;
         var scope = caller.Require(permission) ?? await lookup.FindScopeAsync(caller, null, http.RequestAborted);
         if (scope.Value is not { Id: { } tenant, Name: { } name })

@@ -26,11 +26,18 @@ internal static class ProviderCommand
         var scope = Text("--mail-scope", ProviderView.MailScopeDescription);
         var address = Text("--address-claim", ProviderView.AddressDescription);
         var subject = Text("--subject-claim", ProviderView.SubjectDescription);
-        var required = Text("--required", ProviderView.RequiredDescription).AcceptOnlyFromAmong("on", "off");
+        var required = Switch("--required", ProviderView.RequiredDescription);
+        var issuers = Names("--other-issuer", ProviderView.OtherIssuersDescription);
+        var audiences = Names("--other-audience", ProviderView.OtherAudiencesDescription);
+        var allowed = Names("--allowed-client", ProviderView.AllowedClientsDescription);
+        var accessSubject = Text("--access-subject-claim", ProviderView.AccessSubjectClaimDescription);
+        var introspect = Switch("--always-introspect", ProviderView.AlwaysIntrospectDescription);
+        var unverified = Switch("--trust-unverified", ProviderView.TrustUnverifiedDescription);
         var command = owner.AddTo(
             new("set", "Sets a provider up, or changes the given settings. An empty value clears a setting")
             {
-                issuer, clientId, secret, audience, mailClient, scope, address, subject, required, json,
+                issuer, clientId, secret, audience, mailClient, scope, address, subject, required, issuers, audiences,
+                allowed, accessSubject, introspect, unverified, json,
             });
         command.SetExamples(
             "sso set --tenant Smith --issuer https://id.smith.example --client-id mail-console --client-secret-stdin",
@@ -42,8 +49,15 @@ internal static class ProviderCommand
                 arguments.GetValue(secret) ? PasswordSource.FromStandardInput(terminal)
                     : arguments.GetValue(clientId) is null ? null : terminal.Secret("Client secret (empty for none):"),
                 arguments.GetValue(audience), arguments.GetValue(mailClient), arguments.GetValue(scope),
-                arguments.GetValue(address), arguments.GetValue(subject),
-                arguments.GetValue(required) is { } state ? state == "on" : null);
+                arguments.GetValue(address), arguments.GetValue(subject), StateOf(arguments, required))
+            {
+                OtherIssuers = NamesOf(arguments, issuers),
+                OtherAudiences = NamesOf(arguments, audiences),
+                AllowedClients = NamesOf(arguments, allowed),
+                AccessSubjectClaim = arguments.GetValue(accessSubject),
+                AlwaysIntrospect = StateOf(arguments, introspect),
+                TrustUnverified = StateOf(arguments, unverified),
+            };
             var path = owner.PathOf(arguments, Path);
             await client.SendAsync(HttpMethod.Patch, path, request, ProviderJson.Default.ProviderRequest, cancel);
             var view = await client.GetAsync(path, ProviderJson.Default.ProviderView, cancel);
@@ -70,7 +84,7 @@ internal static class ProviderCommand
     private static Command Test(Terminal terminal, AdminTarget target)
     {
         var (owner, json) = (new Owner(), JsonOption.ForObject(terminal));
-        var command = owner.AddTo(new("test", "Checks the provider, the client's secret and introspection") { json });
+        var command = owner.AddTo(new("test", "Sends the provider each request that a login needs") { json });
         command.SetExamples("sso test --tenant Smith");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
@@ -120,6 +134,20 @@ internal static class ProviderCommand
 
     private static Option<string?> Text(string name, string description) => new(name) { Description = description };
 
+    private static Option<string?> Switch(string name, string description) =>
+        Text(name, description).AcceptOnlyFromAmong("on", "off");
+
+    private static Option<string[]> Names(string name, string description) =>
+        new(name) { Description = $"{description}. Can be repeated" };
+
+    private static bool? StateOf(ParseResult arguments, Option<string?> option) =>
+        arguments.GetValue(option) is { } state ? state == "on" : null;
+
+    private static string[]? NamesOf(ParseResult arguments, Option<string[]> option) =>
+        arguments.GetResult(option) is { Implicit: false } ? arguments.GetValue(option) : null;
+
+    private static string? Join(IReadOnlyList<string>? names) => names is [_, ..] ? string.Join(' ', names) : null;
+
     private static void Print(Terminal terminal, ProviderView view) => terminal.Table(
         ["Setting", "Value"],
         [
@@ -131,6 +159,12 @@ internal static class ProviderCommand
             ["Mail scope", view.MailScope ?? ThunderbirdAddOn.UsualScope],
             ["Address claim", view.AddressClaim ?? "email, if verified"],
             ["Subject claim", view.SubjectClaim],
+            ["Other issuers", Join(view.OtherIssuers) ?? "none"],
+            ["Other audiences", Join(view.OtherAudiences) ?? "none"],
+            ["Allowed clients", Join(view.AllowedClients) ?? "all"],
+            ["Access subject claim", view.AccessSubjectClaim ?? view.SubjectClaim],
+            ["Always introspect", view.AlwaysIntrospect ? "on" : "off"],
+            ["Trust unverified", view.TrustUnverified ? "on" : "off"],
             ["Required", view.Required ? "on" : "off"],
             ["Redirect URI", view.RedirectUri ?? "none, because there is no web listener"],
             ["SCIM URL", view.ScimUrl ?? "none"],

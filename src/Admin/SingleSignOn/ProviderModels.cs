@@ -14,7 +14,26 @@ internal sealed record ProviderRequest(
     [property: Description(ProviderView.MailScopeDescription)] string? MailScope = null,
     [property: Description(ProviderView.AddressDescription)] string? AddressClaim = null,
     [property: Description(ProviderView.SubjectDescription)] string? SubjectClaim = null,
-    [property: Description(ProviderView.RequiredDescription)] bool? Required = null);
+    [property: Description(ProviderView.RequiredDescription)] bool? Required = null)
+{
+    [Description(ProviderView.OtherIssuersDescription)]
+    public IReadOnlyList<string>? OtherIssuers { get; init; }
+
+    [Description(ProviderView.OtherAudiencesDescription)]
+    public IReadOnlyList<string>? OtherAudiences { get; init; }
+
+    [Description(ProviderView.AllowedClientsDescription)]
+    public IReadOnlyList<string>? AllowedClients { get; init; }
+
+    [Description(ProviderView.AccessSubjectClaimDescription)]
+    public string? AccessSubjectClaim { get; init; }
+
+    [Description(ProviderView.AlwaysIntrospectDescription)]
+    public bool? AlwaysIntrospect { get; init; }
+
+    [Description(ProviderView.TrustUnverifiedDescription)]
+    public bool? TrustUnverified { get; init; }
+}
 
 internal sealed record ProviderView(
     [property: Description("Null for the provider of the host's administrators")] string? Tenant,
@@ -28,7 +47,13 @@ internal sealed record ProviderView(
     [property: Description(ProviderView.SubjectDescription)] string SubjectClaim,
     [property: Description(ProviderView.RequiredDescription)] bool Required,
     [property: Description("Register it at the provider. Null without a web listener")] string? RedirectUri,
-    [property: Description("The base URL for a SCIM client. Null for the host")] string? ScimUrl)
+    [property: Description("The base URL for a SCIM client. Null for the host")] string? ScimUrl,
+    [property: Description(ProviderView.OtherIssuersDescription)] IReadOnlyList<string>? OtherIssuers,
+    [property: Description(ProviderView.OtherAudiencesDescription)] IReadOnlyList<string>? OtherAudiences,
+    [property: Description(ProviderView.AllowedClientsDescription)] IReadOnlyList<string>? AllowedClients,
+    [property: Description(ProviderView.AccessSubjectClaimDescription)] string? AccessSubjectClaim,
+    [property: Description(ProviderView.AlwaysIntrospectDescription)] bool AlwaysIntrospect,
+    [property: Description(ProviderView.TrustUnverifiedDescription)] bool TrustUnverified)
 {
     public const string AudienceDescription =
         "The audience of access tokens for mail and calendars. Without it, tokens are not accepted";
@@ -44,6 +69,22 @@ internal sealed record ProviderView(
     public const string SubjectDescription = "The claim that identifies a person: sub (the default), or oid for Entra";
 
     public const string RequiredDescription = "The users' main passwords work nowhere. App passwords still do";
+
+    public const string OtherIssuersDescription =
+        "Further issuers of access tokens, which give each person the same subject";
+
+    public const string OtherAudiencesDescription = "Further audiences of access tokens";
+
+    public const string AllowedClientsDescription = "The only clients whose access tokens are accepted. Default: all";
+
+    public const string AccessSubjectClaimDescription =
+        "The claim in which access tokens have the subject, such as uid for Okta";
+
+    public const string AlwaysIntrospectDescription =
+        "Asks the provider about JWTs too, so that revoked ones are refused";
+
+    public const string TrustUnverifiedDescription =
+        "Trusts the claim email whatever email_verified says. People must be unable to edit it";
 }
 
 internal sealed record ProviderCheck(string Subject, bool Ok, string Message);

@@ -46,7 +46,8 @@ internal sealed class ProviderOperations(
         var (id, name) = scope.Value;
         var before = await store.FindAsync(id, cancellationToken);
         var wanted = ProviderRules.Apply(before ?? new(id, "", "") { TenantName = name }, request);
-        if ((ProviderRules.Check(wanted, clients.Guard) ?? RequireUpgrade(wanted)) is { } invalid)
+        if ((ProviderRules.Check(wanted, clients.Guard) ?? ProviderRules.RequireUpgrade(upgrade, wanted))
+            is { } invalid)
         {
             return invalid;
         }
@@ -58,6 +59,10 @@ internal sealed class ProviderOperations(
 
         caller.Warn(before is not null && before.SubjectPrefix != wanted.SubjectPrefix
             ? "Everybody was unlinked, and is found by address again at the next login." : null);
+        caller.Warn(wanted.Audience is null && (wanted.OtherAudiences.Text ?? wanted.OtherIssuers.Text) is not null
+            ? "No access token is accepted until the audience is set." : null);
+        caller.Warn(wanted is { AllowedClients.Text: null } && wanted.Audiences.Contains(wanted.Issuer)
+            ? "Every application's tokens have the issuer as their audience. Name the allowed clients." : null);
         using var audit = Audit(caller, before, wanted);
         var change = await store.SetAsync(wanted, cancellationToken);
         await use.RefreshAsync();
@@ -125,7 +130,7 @@ internal sealed class ProviderOperations(
 
     /// <summary>A provider logs administrators in, for longer than any token of the caller lasts.</summary>
     private static Refusal? RequireChange(Caller caller) => caller.Require(Permission.ChangeTenant)
-        ?? (caller.Expires is null ? null : Refusal.Forbidden("A token that expires cannot manage single sign-on."));
+        ?? caller.RequireLasting("manage single sign-on");
 
     private static AuditScope Audit(Caller caller, LoginProvider? before, LoginProvider now) =>
         caller.Audit("sso.set", now.Tenant, now.TenantName ?? "host")
@@ -135,10 +140,13 @@ internal sealed class ProviderOperations(
             .Set("mailScope", before?.MailScope, now.MailScope)
             .Set("addressClaim", before?.AddressClaim, now.AddressClaim)
             .Set("subjectClaim", before?.SubjectClaim, now.SubjectClaim)
+            .Set("otherIssuers", before?.OtherIssuers.Text, now.OtherIssuers.Text)
+            .Set("otherAudiences", before?.OtherAudiences.Text, now.OtherAudiences.Text)
+            .Set("allowedClients", before?.AllowedClients.Text, now.AllowedClients.Text)
+            .Set("accessSubjectClaim", before?.AccessSubjectClaim, now.AccessSubjectClaim)
+            .Set("alwaysIntrospect", before?.AlwaysIntrospects ?? false, now.AlwaysIntrospects)
+            .Set("trustUnverified", before?.TrustsUnverified ?? false, now.TrustsUnverified)
             .Set("required", before?.IsRequired, now.IsRequired);
-
-    private Refusal? RequireUpgrade(LoginProvider wanted) => !wanted.IsRequired || upgrade.IsComplete ? null
-        : Refusal.Conflict("The cluster is being upgraded", "Older nodes would accept passwords. Upgrade all nodes.");
 
     private async Task<Outcome<LoginProvider>> ReadAsync(
         Caller caller, string? tenant, CancellationToken cancellationToken)
@@ -155,5 +163,7 @@ internal sealed class ProviderOperations(
         provider.TenantName, provider.Issuer, provider.ClientId, provider.ClientSecret is not null, provider.Audience,
         provider.MailClientId, provider.MailScope, provider.AddressClaim, provider.SubjectClaim, provider.IsRequired,
         RedirectUriOf(provider.Tenant),
-        provider.Tenant is null || endpoints.WebOrigin is null ? null : endpoints.WebOrigin + ScimServer.Prefix);
+        provider.Tenant is null || endpoints.WebOrigin is null ? null : endpoints.WebOrigin + ScimServer.Prefix,
+        provider.OtherIssuers.ToArray(), provider.OtherAudiences.ToArray(), provider.AllowedClients.ToArray(),
+        provider.AccessSubjectClaim, provider.AlwaysIntrospects, provider.TrustsUnverified);
 }

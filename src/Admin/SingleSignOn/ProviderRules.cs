@@ -1,8 +1,11 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Tokens;
+using MailCluster.Storage.Declarations;
 
 namespace MailCluster.Admin.SingleSignOn;
 
@@ -12,7 +15,18 @@ internal static class ProviderRules
     private const int IssuerLengthMax = 255;
     private const int TextLengthMax = 1000;
 
-    /// <summary>The secret is not kept for another issuer, because it would be sent there.</summary>
+    private static readonly Refusal s_upgrading = Refusal.Conflict(
+        "The cluster is being upgraded", "Older nodes would ignore a setting of single sign-on. Upgrade all nodes.");
+
+    private static readonly string[] s_columnsAfter07 =
+    [
+        "other_issuers", "other_audiences", "allowed_clients", "access_subject_claim", "always_introspects",
+        "trusts_unverified",
+    ];
+
+    /// <summary>
+    /// A new issuer keeps neither the secret, which would be sent there, nor the former provider's other issuers.
+    /// </summary>
     public static LoginProvider Apply(LoginProvider before, ProviderRequest request)
     {
         var issuer = request.Issuer?.Trim() ?? before.Issuer;
@@ -27,21 +41,45 @@ internal static class ProviderRules
             AddressClaim = Merge(request.AddressClaim, before.AddressClaim),
             SubjectClaim = Merge(request.SubjectClaim, before.SubjectClaim) ?? LoginProvider.UsualSubjectClaim,
             IsRequired = request.Required ?? before.IsRequired,
+            OtherIssuers = Merge(request.OtherIssuers, issuer == before.Issuer ? before.OtherIssuers : default),
+            OtherAudiences = Merge(request.OtherAudiences, before.OtherAudiences),
+            AllowedClients = Merge(request.AllowedClients, before.AllowedClients),
+            AccessSubjectClaim = Merge(request.AccessSubjectClaim, before.AccessSubjectClaim),
+            AlwaysIntrospects = request.AlwaysIntrospect ?? before.AlwaysIntrospects,
+            TrustsUnverified = request.TrustUnverified ?? before.TrustsUnverified,
         };
     }
 
-    public static Refusal? Check(LoginProvider wanted, GuardedHttp guard) => CheckIssuer(wanted, guard) ?? wanted switch
+    /// <summary>A node of 0.7.0 ignores the newer settings, and drops them when it saves the provider.</summary>
+    public static Refusal? RequireUpgrade(ClusterUpgrade upgrade, LoginProvider wanted) => upgrade.IsPast07 || wanted is
+    {
+        OtherIssuers.Text: null, OtherAudiences.Text: null, AllowedClients.Text: null, AccessSubjectClaim: null,
+        AlwaysIntrospects: false, TrustsUnverified: false,
+    } ? null : s_upgrading;
+
+    public static Refusal? RequireUpgrade(ClusterUpgrade upgrade, IEnumerable<SavedRow> imported) =>
+        upgrade.IsPast07 || !imported.Any(static row => s_columnsAfter07.Any(row.ContainsKey)) ? null : s_upgrading;
+
+    public static Refusal? Check(LoginProvider wanted, GuardedHttp guard) =>
+        CheckIssuer("The issuer", wanted.Issuer, wanted, guard) ?? CheckValues(wanted)
+        ?? wanted.OtherIssuers.ToArray().Select(issuer => CheckIssuer("A further URL", issuer, wanted, guard))
+            .FirstOrDefault(static refusal => refusal is not null);
+
+    private static Refusal? CheckValues(LoginProvider wanted) => wanted switch
     {
         { ClientId: "" } => Refusal.Invalid("The client id", "Enter the id of the console's client at the provider."),
         _ when new[]
         {
             wanted.ClientId, wanted.ClientSecret, wanted.Audience, wanted.MailClientId, wanted.MailScope,
-            wanted.AddressClaim,
+            wanted.AddressClaim, wanted.OtherIssuers.Text, wanted.OtherAudiences.Text, wanted.AllowedClients.Text,
+            wanted.AccessSubjectClaim,
         }.Any(static text => text is not null && (text.Length > TextLengthMax || PasswordText.HasControl(text))) =>
             Refusal.Invalid("A setting", $"Use at most {TextLengthMax} characters and no control characters."),
         _ when !LoginProvider.SubjectClaims.Contains(wanted.SubjectClaim) =>
             Refusal.Invalid("The subject claim", "Use sub, or oid for Entra."),
-        _ when wanted.Audience == wanted.ClientId => Refusal.Invalid(
+        _ when wanted.OtherIssuers.ToArray().Length > LoginProvider.OtherIssuersMax =>
+            Refusal.Invalid("A further URL", $"Name at most {LoginProvider.OtherIssuersMax} other issuers."),
+        _ when wanted.Audiences.Contains(wanted.ClientId) => Refusal.Invalid(
             "The audience", "It must differ from the client id, or an ID token could pass as an access token."),
         { Tenant: null } and ({ Audience: not null } or { IsRequired: true }) => Refusal.Invalid(
             "The request", "The host's provider has no audience and cannot be required. Name a tenant for these."),
@@ -50,16 +88,19 @@ internal static class ProviderRules
         _ => null,
     };
 
-    private static Refusal? CheckIssuer(LoginProvider wanted, GuardedHttp guard) =>
-        (wanted.Issuer switch
+    private static Refusal? CheckIssuer(string title, string issuer, LoginProvider wanted, GuardedHttp guard) =>
+        (issuer switch
         {
-            _ when wanted.Issuer.Length > IssuerLengthMax || wanted.Issuer.Any(static one => one is <= ' ' or > '~')
-                || ProviderConnection.ParseUrl(wanted.Issuer) is not { Query: "" } =>
+            _ when issuer.Length > IssuerLengthMax || issuer.Any(static one => one is <= ' ' or > '~')
+                || ProviderConnection.ParseUrl(issuer) is not { Query: "" } =>
                 "Use the provider's https URL, without a password or a query.",
-            _ when wanted.Issuer.Contains("/.well-known/", StringComparison.OrdinalIgnoreCase) =>
+            _ when issuer.Contains("/.well-known/", StringComparison.OrdinalIgnoreCase) =>
                 "Leave out /.well-known/openid-configuration.",
-            _ => wanted.Tenant is null ? null : guard.FindObstacle(new(wanted.Issuer)),
-        }) is { } fault ? Refusal.Invalid("The issuer", fault) : null;
+            _ => wanted.Tenant is null ? null : guard.FindObstacle(new(issuer)),
+        }) is { } fault ? Refusal.Invalid(title, fault) : null;
+
+    private static WordList Merge(IReadOnlyList<string>? given, WordList before) =>
+        given is null ? before : WordList.Of(given);
 
     private static string? Merge(string? given, string? before) =>
         given is null ? before : given.Trim() is { Length: > 0 } text ? text : null;

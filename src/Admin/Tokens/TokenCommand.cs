@@ -21,7 +21,7 @@ internal static class TokenCommand
     {
         var name = Name();
         var tenant = new Option<string?>("--tenant") { Description = "Limits the token to this tenant" };
-        var scope = new Option<string?>("--scope") { Description = "read or write. Default: write" };
+        var scope = new Option<string?>("--scope") { Description = "read, write or scim. Default: write" };
         var expires = new Option<string?>("--expires") { Description = $"When the token stops working: {ExpiryForms}" };
         var role = new Option<string?>("--role")
         {

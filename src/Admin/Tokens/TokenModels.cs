@@ -10,7 +10,7 @@ internal sealed record TokenView(
     string Name,
     [property: Description(RoleText.Forms)] string Role,
     [property: Description("Null for a token of the host")] string? Tenant,
-    [property: Description("read or write")] string Scope,
+    [property: Description("read, write or scim")] string Scope,
     DateTimeOffset Created,
     string CreatedBy,
     DateTimeOffset? Expires,
@@ -24,7 +24,7 @@ internal sealed record TokenView(
 internal sealed record NewToken(
     [property: Description("Unique within the tenant. It appears in the audit log")] string Name,
     [property: Description("The only tenant that the token can reach. Default: the caller's")] string? Tenant = null,
-    [property: Description("read or write. Default: write")] string? Scope = null,
+    [property: Description("read, write, or scim for SCIM alone. Default: write")] string? Scope = null,
     [property: Description("Default: when the caller's own token expires, or never")] DateTimeOffset? Expires = null,
     [property: Description(RoleText.Forms + ". Default: tenant-admin with a tenant, else host-admin")]
     string? Role = null);

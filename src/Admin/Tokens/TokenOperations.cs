@@ -1,3 +1,4 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;
@@ -9,7 +10,8 @@ namespace MailCluster.Admin.Tokens;
 /// <summary>
 /// Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.
 /// </summary>
-internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, TimeProvider time)
+internal sealed class TokenOperations(
+    CallerDirectory lookup, TokenStore store, ClusterUpgrade upgrade, TimeProvider time)
 {
     public async Task<Outcome<Page<TokenView>>> ListAsync(
         Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
@@ -41,10 +43,16 @@ internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, 
         }
 
         var (role, tenant) = grant.Value;
+        var isForScim = IsScope(wanted, "scim");
+        if (isForScim && CheckScim(role) is { } unfit)
+        {
+            return unfit;
+        }
+
         var row = new TokenRow(
             wanted.Name, tenant.Id, (int)role, !IsScope(wanted, "read"), time.GetUtcNow(), caller.Name,
-            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name };
-        var (token, view) = (BearerTokens.Make(), View(row));
+            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name, IsForScim = isForScim };
+        var (token, view) = (BearerTokens.Make(isForScim), View(row));
         using var audit = caller.Audit("token.add", tenant.Id, row.Name).Set("role", null, view.Role)
             .Set("scope", null, view.Scope).Set("expires", null, view.Expires);
         return Refusal.From(
@@ -72,14 +80,21 @@ internal sealed class TokenOperations(CallerDirectory lookup, TokenStore store, 
         scope.Equals(token.Scope?.Trim() ?? "write", StringComparison.OrdinalIgnoreCase);
 
     private static TokenView View(TokenRow row) => new(
-        row.Name, ((Role)row.Role).Name(), row.TenantName, row.CanWrite ? "write" : "read", row.Created, row.CreatedBy,
-        row.Expires, row.LastUsed);
+        row.Name, ((Role)row.Role).Name(), row.TenantName, row.IsForScim ? "scim" : row.CanWrite ? "write" : "read",
+        row.Created, row.CreatedBy, row.Expires, row.LastUsed);
 
     private Refusal? Check(Caller caller, NewToken wanted) =>
-        !IsScope(wanted, "read") && !IsScope(wanted, "write") ? Refusal.Invalid("The scope", "Use read or write.")
+        !IsScope(wanted, "read") && !IsScope(wanted, "write") && !IsScope(wanted, "scim")
+            ? Refusal.Invalid("The scope", "Use read, write or scim.")
         : wanted.Expires <= time.GetUtcNow() ? Refusal.Invalid("The expiry", "Use a time in the future.")
-        : wanted.Expires > caller.Expires ? Refusal.Forbidden("A token cannot create one that expires later.")
-        : Grant.CheckName(wanted.Name);
+        : caller.RequireLasting("create one that expires later", wanted.Expires ?? caller.Expires)
+            ?? Grant.CheckName(wanted.Name);
+
+    private Refusal? CheckScim(Role role) =>
+        role != Role.TenantAdministrator
+            ? Refusal.Invalid("The scope", "A token for SCIM needs a tenant and the role tenant-admin.")
+        : upgrade.IsPast07 ? null
+        : Refusal.Conflict("The cluster is being upgraded", "Older nodes would refuse the token. Upgrade all nodes.");
 
     /// <summary>Without a tenant, the host finds its own token of this name, or else the only one.</summary>
     private async Task<Outcome<TokenRow>> FindRowAsync(

@@ -29,7 +29,8 @@ internal sealed class SubjectLinks(SubjectStore store, AccountDirectory director
 
         if (((user ?? administrator)?.Name ?? holder.Address) is not { } name)
         {
-            return (null, $"the token has no {AddressClaimOf(provider)}, which the first login needs");
+            return (null, holder.AddressProblem
+                ?? $"the token has no {AddressClaimOf(provider)}, which the first login needs");
         }
 
         if (provider.Tenant is not null && await TenantOfAsync(name) != provider.Tenant)

@@ -17,16 +17,16 @@ internal sealed class TokenLogins(
     ProviderClients clients, SubjectLinks links, SubjectStore subjects, LoginProviderStore providers,
     AccountDirectory directory, Predicate<string> isHostName, TimeProvider time)
 {
-    private const int IntrospectionsMax = 20_000;
+    private const int AnswersMax = 20_000;
 
-    /// <summary>A revoked opaque token still works for this long.</summary>
-    private static readonly TimeSpan s_introspectionLifetime = TimeSpan.FromMinutes(1);
+    /// <summary>The provider's answers are cached, so a revoked token still works for this long.</summary>
+    private static readonly TimeSpan s_answerLifetime = TimeSpan.FromMinutes(1);
 
     private static readonly string[] s_addressClaims = ["email", "upn", "preferred_username"];
 
     /// <summary>Providers do not say why a token is inactive. One that was accepted before counts as expired.</summary>
     private readonly BoundedCache<(ProviderClient, string), (ProviderAnswer Answer, long Timestamp)> _accepted =
-        new(IntrospectionsMax, TimeSpan.FromDays(1), time);
+        new(AnswersMax, TimeSpan.FromDays(1), time);
 
     /// <param name="hostName">The name that an HTTP client has connected to.</param>
     /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
@@ -34,20 +34,51 @@ internal sealed class TokenLogins(
     {
         var (token, claims) = (question.Token, TokenVerifier.Peek(question.Token));
         var tenant = question.User is { } user ? await TenantOfUserAsync(user)
-            : claims is not null ? await TenantOfClaimsAsync(claims) : await TenantOfHostAsync(hostName);
+            : (claims is null ? null : await TenantOfClaimsAsync(claims)) ?? await TenantOfHostAsync(hostName);
         if (tenant is null || await clients.FindAsync(tenant, CancellationToken.None)
             is not { Provider.Audience: not null } client)
         {
             return Refuse("no login provider that issues tokens for mail was found for this user");
         }
 
-        var answer = await clients.CheckAsync(
-            client,
-            () => claims is null ? IntrospectAsync(client, token) : client.Tokens.CheckAccessTokenAsync(token, claims));
-        return answer is null ? new SaslAnswer.Unavailable()
-            : answer.Holder is { } holder ? await AdmitAsync(client.Provider, holder, question.User)
-            : Refuse(answer.Refusal) with { IsExpired = answer.IsExpired };
+        var answer = await clients.CheckAsync(client, () => VerifyAsync(client, token, claims));
+        var result = await JudgeAsync(client.Provider, answer, question.User);
+
+        // UserInfo is asked only now, so that a linked user's JWT needs no request.
+        if (result is SaslAnswer.Account { Identity: null } && answer is { Question: not null } incomplete)
+        {
+            answer = await clients.CheckAsync(client, () => CompleteAsync(client, token, incomplete));
+            result = await JudgeAsync(client.Provider, answer, question.User);
+        }
+
+        return result;
     }
+
+    private static (ProviderClient, string) KeyOf(ProviderClient client, string token) =>
+        (client, Convert.ToBase64String(SHA256.HashData(Encoding.ASCII.GetBytes(token))));
+
+    private async ValueTask<SaslAnswer> JudgeAsync(LoginProvider provider, ProviderAnswer? answer, string? named)
+    {
+        if (answer?.Holder is not { } holder)
+        {
+            return answer is null ? new SaslAnswer.Unavailable()
+                : Refuse(answer.Refusal) with { IsExpired = answer.IsExpired };
+        }
+
+        // A subject is unique only with its issuer, so that of another server neither links nor suffices.
+        if (answer.IsOfOtherServer)
+        {
+            return await IsLinkedAsync(holder.Address, holder.Subject) ? await AdmitAsync(provider, holder, named)
+                : Refuse("the token of an issuer on another server needs the address and subject of a linked user");
+        }
+
+        return answer.FormerSubject is { } former && await IsLinkedAsync(named ?? holder.Address, former)
+            ? await AdmitAsync(provider, holder with { Subject = former }, named)
+            : await AdmitAsync(provider, holder, named);
+    }
+
+    private async ValueTask<bool> IsLinkedAsync(string? address, string subject) => address is not null
+        && (await directory.FindLoginAsync(address, CancellationToken.None))?.ProviderSubject == subject;
 
     private static SaslAnswer.Account Refuse(string? why) => new(null) { Refusal = why };
 
@@ -73,23 +104,44 @@ internal sealed class TokenLogins(
             : Refuse("the user is suspended, or has no login");
     }
 
-    private async ValueTask<ProviderAnswer> IntrospectAsync(ProviderClient client, string token)
+    private async ValueTask<ProviderAnswer> VerifyAsync(ProviderClient client, string token, Claims? claims)
     {
-        var key = (client, Convert.ToBase64String(SHA256.HashData(Encoding.ASCII.GetBytes(token))));
+        var key = KeyOf(client, token);
         var wasAccepted = _accepted.TryGet(key, out var known);
-        if (wasAccepted && time.GetElapsedTime(known.Timestamp) < s_introspectionLifetime
+        if (wasAccepted && time.GetElapsedTime(known.Timestamp) < s_answerLifetime
             && !(known.Answer.Holder!.Expires < time.GetUtcNow()))
         {
             return known.Answer;
         }
 
-        var answer = await client.Tokens.IntrospectAsync(token);
+        var answer = await client.Tokens.CheckAsync(token, claims);
         if (answer.Holder is null)
         {
             return answer with { IsExpired = answer.IsExpired || wasAccepted };
         }
 
-        _accepted.Set(key, (answer, time.GetTimestamp()));
+        if (answer.WasAsked)
+        {
+            // An opaque token without "iat" is at least as old as its first use.
+            var issued = answer.Holder.Issued ?? (claims is not null ? null
+                : wasAccepted ? known.Answer.Holder!.Issued : time.GetUtcNow());
+            answer = answer with { Holder = answer.Holder with { Issued = issued } };
+            _accepted.Set(key, (answer, time.GetTimestamp()));
+        }
+
+        return answer;
+    }
+
+    private async ValueTask<ProviderAnswer> CompleteAsync(ProviderClient client, string token, ProviderAnswer accepted)
+    {
+        var (key, answer) = (KeyOf(client, token), await client.Tokens.CompleteAsync(token, accepted));
+        if (answer.Holder is not null)
+        {
+            // The answer of the introspection keeps its age.
+            var since = accepted.WasAsked && _accepted.TryGet(key, out var old) ? old.Timestamp : time.GetTimestamp();
+            _accepted.Set(key, (answer, since));
+        }
+
         return answer;
     }
 
@@ -99,20 +151,22 @@ internal sealed class TokenLogins(
     /// <summary>Tenants can share an issuer, so that alone does not name one.</summary>
     private async ValueTask<TenantId?> TenantOfClaimsAsync(Claims claims)
     {
-        var issuer = claims.Name("iss");
+        var issuer = claims.Issuer;
         foreach (var claim in s_addressClaims)
         {
             if (await links.TenantOfAsync(claims.Name(claim)) is { } tenant
                 && await clients.FindAsync(tenant, CancellationToken.None) is { } client
-                && client.Provider.Issuer == issuer)
+                && client.Provider.HasIssuer(issuer))
             {
                 return tenant;
             }
         }
 
         var possible = LoginProvider.SubjectClaims
-            .Select(claim => LoginProvider.PrefixOf(issuer ?? "", claim) + claims.Name(claim));
-        return await subjects.FindTenantAsync([.. possible], CancellationToken.None);
+            .Select(claim => LoginProvider.PrefixOf(issuer ?? "", claim) + claims.Name(claim))
+            .Append(LoginProvider.PrefixOf(issuer ?? "", "sub") + claims.Name(AccessTokenVerifier.OktaSubjectClaim));
+        return await subjects.FindTenantAsync([.. possible], CancellationToken.None)
+            ?? await links.TenantOfAsync(claims.Name("sub"));
     }
 
     /// <summary>

@@ -31,15 +31,19 @@ internal sealed class ProviderClient
     public ProviderClient(LoginProvider provider, ProviderConnection connection, TimeProvider time)
     {
         (Provider, _connection, _time) = (provider, connection, time);
-        _metadata = new(provider.Issuer, _connection, time);
-        Tokens = new(provider, _connection, _metadata, time);
+        Issuers = provider.OtherIssuers.ToArray().Take(LoginProvider.OtherIssuersMax).Prepend(provider.Issuer)
+            .Distinct().ToDictionary(static name => name, name => new TokenVerifier(new(name, connection, time)));
+        _metadata = Issuers[provider.Issuer].Metadata;
+        Tokens = new(provider, connection, Issuers, time);
     }
 
     public LoginProvider Provider { get; }
 
     public string Owner => Provider.TenantName ?? "the host";
 
-    public TokenVerifier Tokens { get; }
+    public IReadOnlyDictionary<string, TokenVerifier> Issuers { get; }
+
+    public AccessTokenVerifier Tokens { get; }
 
     /// <summary>Returns a client that reads the provider's documents anew, within the same limits.</summary>
     public ProviderClient WithoutCache() => new(Provider, _connection, _time);
@@ -56,7 +60,7 @@ internal sealed class ProviderClient
     }
 
     /// <summary>Returns the URL to which the browser goes.</summary>
-    public async Task<string> BeginAsync(CodeRequest request, string loginHint) => QueryHelpers.AddQueryString(
+    public async Task<string> BeginAsync(CodeRequest request, string? loginHint) => QueryHelpers.AddQueryString(
         (await GetEndpointsAsync().ConfigureAwait(false)).Authorization,
         new Dictionary<string, string?>
         {
@@ -75,9 +79,12 @@ internal sealed class ProviderClient
     /// <summary>Exchanges the code for an ID token. Asks the UserInfo endpoint if that has no address.</summary>
     public async Task<ProviderAnswer> RedeemAsync(CodeRequest request, string code)
     {
-        if (await PostCodeAsync(request, code).ConfigureAwait(false) is not { } tokens)
+        var (tokens, error) = await PostCodeAsync(request, code).ConfigureAwait(false);
+        if (tokens is null)
         {
-            return ProviderAnswer.Refuse("the provider has refused the code, which works once and for a short time");
+            return ProviderAnswer.Refuse(error!.IsOfCode
+                ? $"the provider has refused the code, which works once and for a short time, with {error}"
+                : $"the provider has answered {error}");
         }
 
         if (tokens.Text("id_token") is not { } token || TokenVerifier.Peek(token) is not { } claims)
@@ -85,35 +92,67 @@ internal sealed class ProviderClient
             return ProviderAnswer.Refuse("the provider has sent no signed ID token");
         }
 
-        var answer = await Tokens.CheckIdTokenAsync(token, claims, request.Nonce).ConfigureAwait(false);
+        var answer = await CheckIdTokenAsync(token, claims, request.Nonce).ConfigureAwait(false);
         if (answer.Holder is not { Address: null } holder
-            || (await _metadata.GetAsync().ConfigureAwait(false)).UserInfoEndpoint is not { Length: > 0 } endpoint
             || TokenExchange.ReadBearer($"Bearer {tokens.Text("access_token")}") is not { } access)
         {
             return answer;
         }
 
         // OpenID Connect Core §5.3.2.
-        var user = await _connection.GetUserAsync(endpoint, access).ConfigureAwait(false);
-        return user.Text("sub") is { } subject && subject == claims.Text("sub")
-            ? new(holder with { Address = user.Address(Provider.AddressClaim) }) : answer;
+        var user = await Tokens.GetUserAsync(Provider.Issuer, access).ConfigureAwait(false);
+        return user?.Text("sub") is { } subject && subject == claims.Text("sub")
+            ? new(holder.WithAddress(Provider, user)) : answer;
     }
 
-    /// <summary>Redeems a code that does not exist. A provider checks the client before it looks at the code.</summary>
-    public Task TestClientAsync(string redirectUri) =>
-        PostCodeAsync(CodeRequest.New(redirectUri), RandomNumberGenerator.GetHexString(32));
+    /// <inheritdoc cref="ProviderConnection.TryLoginPageAsync"/>
+    public async Task<bool> TestLoginPageAsync(string redirectUri) => await _connection
+        .TryLoginPageAsync(await BeginAsync(CodeRequest.New(redirectUri), null).ConfigureAwait(false))
+        .ConfigureAwait(false);
 
-    /// <returns>Null if the provider refuses the code.</returns>
-    private async Task<Claims?> PostCodeAsync(CodeRequest request, string code)
+    /// <summary>Redeems a code that does not exist, and throws unless the provider objects to the code alone.</summary>
+    public async Task<ProviderError> TestClientAsync(string redirectUri)
+    {
+        var (_, error) = await PostCodeAsync(CodeRequest.New(redirectUri), RandomNumberGenerator.GetHexString(32))
+            .ConfigureAwait(false);
+        if (error is not { IsOfCode: true })
+        {
+            throw new ProviderException(error is null
+                ? "The token endpoint does not refuse a made-up code." : $"The token endpoint answers {error}.");
+        }
+
+        // Entra can refuse a malformed code before it looks at the secret.
+        if (Provider.ClientSecret is not null && error.Description.StartsWith("AADSTS", StringComparison.Ordinal))
+        {
+            _ = await _connection.PostAsync(
+                (await _metadata.GetAsync().ConfigureAwait(false)).TokenEndpoint,
+                new() { ["grant_type"] = "client_credentials", ["scope"] = $"{Provider.ClientId}/.default" })
+                .ConfigureAwait(false);
+        }
+
+        return error;
+    }
+
+    /// <summary>Follows OpenID Connect Core §3.1.3.7. The other issuers and audiences do not count here.</summary>
+    private async Task<ProviderAnswer> CheckIdTokenAsync(string token, Claims claims, string nonce) =>
+        claims.Issuer != Provider.Issuer ? ProviderAnswer.Refuse(TokenVerifier.OtherIssuer)
+        : await Issuers[Provider.Issuer].FindFaultAsync(TokenVerifier.Read(token), [Provider.ClientId])
+            .ConfigureAwait(false) is { } fault ? fault
+        : claims.Text("nonce") != nonce ? ProviderAnswer.Refuse("the token belongs to another login")
+        : claims.Has("azp") && claims.Text("azp") != Provider.ClientId
+            ? ProviderAnswer.Refuse(TokenVerifier.OtherAudience)
+        : claims.Name(Provider.SubjectClaim) is { } subject ? new(TokenHolder.Of(Provider, subject, claims))
+        : ProviderAnswer.Refuse($"the token lacks the claim {Provider.SubjectClaim}");
+
+    private async Task<(Claims? Tokens, ProviderError? Error)> PostCodeAsync(CodeRequest request, string code)
     {
         var known = await _metadata.GetAsync().ConfigureAwait(false);
-        var (isOk, answer) = await _connection.PostAsync(known.TokenEndpoint, new()
+        return await _connection.PostAsync(known.TokenEndpoint, new()
         {
             ["grant_type"] = "authorization_code",
             ["code"] = code,
             ["redirect_uri"] = request.RedirectUri,
             ["code_verifier"] = request.Verifier,
         }).ConfigureAwait(false);
-        return isOk ? answer : null;
     }
 }

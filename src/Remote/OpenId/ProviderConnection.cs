@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Tokens;
+using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.IdentityModel.Protocols;
 
 namespace MailCluster.Remote.OpenId;
@@ -41,45 +42,94 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
     public async Task<string> GetDocumentAsync(string address, CancellationToken cancel)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, Check(address));
-        var (status, body) = await SendAsync(request).ConfigureAwait(false);
-        return status == HttpStatusCode.OK
-            ? Encoding.UTF8.GetString(body).TrimStart('\uFEFF') : throw Unexpected(request.RequestUri!, status);
+        var reply = await SendAsync(request).ConfigureAwait(false);
+        return reply.Status == 200 ? Encoding.UTF8.GetString(reply.Body).TrimStart('\uFEFF')
+            : throw Unexpected(reply, ProviderError.Read(Claims.Parse(reply.Body)));
     }
 
     /// <summary>Reads the UserInfo endpoint (OpenID Connect Core §5.3).</summary>
-    public async Task<Claims> GetUserAsync(string address, string accessToken)
+    /// <returns>Null if it refuses the token (RFC 6750 §3.1). A page with 403 is from a firewall instead.</returns>
+    public async Task<Claims?> GetUserAsync(string address, string accessToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, Check(address));
         request.Headers.Authorization = new("Bearer", accessToken);
-        var (status, body) = await SendAsync(request).ConfigureAwait(false);
-        return (status == HttpStatusCode.OK ? Claims.Parse(body) : null)
-            ?? throw Unexpected(request.RequestUri!, status);
+        var reply = await SendAsync(request).ConfigureAwait(false);
+        var answer = Claims.Parse(reply.Body);
+        return reply switch
+        {
+            { Status: 200 } when answer is not null => answer,
+            { Status: 400 or 401 } or { Status: 403, IsPage: false } => null,
+            _ => throw Unexpected(reply, ProviderError.Read(answer, accessToken)),
+        };
+    }
+
+    /// <summary>Opens the URL of a login, and throws if the provider refuses it (RFC 6749 §4.1.2.1).</summary>
+    /// <returns>False if the page cannot be read from here. Only browsers have to reach it.</returns>
+    public async Task<bool> TryLoginPageAsync(string address)
+    {
+        Reply reply;
+        try
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, Check(address));
+            request.Headers.Accept.ParseAdd("application/json, text/html;q=0.9");
+            reply = await SendAsync(request).ConfigureAwait(false);
+        }
+        catch (ProviderException)
+        {
+            return false;
+        }
+
+        var next = Uri.TryCreate(reply.Url, reply.Location, out var target) ? target : reply.Url;
+        var query = QueryHelpers.ParseQuery(next.Query);
+        var error = ProviderError.Of(query.GetValueOrDefault("error"), query.GetValueOrDefault("error_description"));
+        if (error is null && reply.Status is not (400 or 404 or >= 500)
+            && !next.AbsolutePath.EndsWith("/error", StringComparison.OrdinalIgnoreCase))
+        {
+            return reply.Status < 400;
+        }
+
+        throw new ProviderException(
+            FormattableString.Invariant($"{reply.Url.GetLeftPart(UriPartial.Path)} refuses with HTTP {reply.Status}.")
+            + ReasonOf(error ?? ProviderError.Read(Claims.Parse(reply.Body))));
     }
 
     /// <summary>
     /// Posts a form as the console's client. Which way of sending the secret works depends on the provider and on the
     /// client's registration, so they are tried in turn, beginning with the one that worked last.
     /// </summary>
-    /// <returns>The answer, which is null if the provider has refused the request without JSON.</returns>
-    public async Task<(bool IsOk, Claims? Answer)> PostAsync(string? address, Dictionary<string, string> form)
+    /// <returns>Either the answer, or the error with which the provider has refused the request.</returns>
+    public async Task<(Claims? Answer, ProviderError? Error)> PostAsync(
+        string? address, Dictionary<string, string> form)
     {
         var (url, last) = (Check(address), _style);
+        List<ProviderError?> errors = [];
         foreach (var style in Enum.GetValues<SecretStyle>().OrderBy(style => style != last)
             .Take(provider.ClientSecret is null ? 1 : int.MaxValue))
         {
             using var request = RequestOf(url, new(form) { ["client_id"] = provider.ClientId }, style);
-            var (status, body) = await SendAsync(request).ConfigureAwait(false);
-            var answer = Claims.Parse(body);
-            if (status != HttpStatusCode.Unauthorized
-                && answer?.Text("error") is not ("invalid_client" or "unauthorized_client"))
+            var reply = await SendAsync(request).ConfigureAwait(false);
+            var answer = Claims.Parse(reply.Body);
+            var error = ProviderError.Read(
+                answer, provider.ClientSecret, Uri.EscapeDataString(provider.ClientSecret ?? ""),
+                request.Headers.Authorization?.Parameter, form.GetValueOrDefault("token"),
+                form.GetValueOrDefault("code"));
+            if (reply.Status == 401 || error is { IsOfClient: true })
             {
-                _style = style;
-                return (status == HttpStatusCode.OK && answer is not null) || (int)status is 400 or 403
-                    ? (status == HttpStatusCode.OK, answer) : throw Unexpected(url, status);
+                errors.Add(error);
+                continue;
             }
+
+            _style = style;
+            return (reply.Status, error) switch
+            {
+                (200, null) when answer is not null => (answer, null),
+                (200 or 400, { IsTemporary: false }) or (403, { IsOfCode: true }) => (null, error),
+                _ => throw Unexpected(reply, error),
+            };
         }
 
-        throw new ProviderException($"{url} refuses the client id, its secret or its redirect URI.");
+        throw new ProviderException($"{url} refuses the client id, its secret or its redirect URI."
+            + string.Concat(errors.Distinct().Select(ReasonOf)));
     }
 
     private static HttpClient Open(GuardedHttp guard, LoginProvider provider)
@@ -91,11 +141,15 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
         return client;
     }
 
-    private static ProviderException Unexpected(Uri url, HttpStatusCode status) => new((int)status switch
+    private static string ReasonOf(ProviderError? error) => error is null ? "" : $" Its reason is {error}.";
+
+    /// <summary>Only an OAuth error is quoted, so that a tenant cannot read the pages of other servers.</summary>
+    private static ProviderException Unexpected(Reply reply, ProviderError? error) => new(reply switch
     {
-        200 => $"{url} does not answer with a JSON object.",
-        >= 300 and < 400 => $"{url} answers with a redirect, which is not followed.",
-        var code => FormattableString.Invariant($"{url} answers with HTTP {code}."),
+        { Status: 200 } when error is null => $"{reply.Url} does not answer with a JSON object.",
+        { Status: >= 300 and < 400 } => $"{reply.Url} answers with a redirect, which is not followed.",
+        { Status: 403, IsPage: true } => $"{reply.Url} answers with HTTP 403 and a web page, as a firewall does.",
+        _ => FormattableString.Invariant($"{reply.Url} answers with HTTP {reply.Status}.{ReasonOf(error)}"),
     });
 
     private HttpRequestMessage RequestOf(Uri url, Dictionary<string, string> form, SecretStyle style)
@@ -121,7 +175,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
         : provider.Tenant is not null && guard.FindObstacle(url) is { } obstacle
             ? throw new ProviderException($"{url} is not allowed. {obstacle}") : url;
 
-    private async Task<(HttpStatusCode Status, byte[] Body)> SendAsync(HttpRequestMessage request)
+    private async Task<Reply> SendAsync(HttpRequestMessage request)
     {
         try
         {
@@ -131,7 +185,10 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
             }
 
             using var response = await _http.Value.SendAsync(request).ConfigureAwait(false);
-            return (response.StatusCode, await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false));
+            var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
+            return new(
+                request.RequestUri!, (int)response.StatusCode, body, response.Headers.Location,
+                body.Length > 0 && response.Content.Headers.ContentType?.MediaType == "text/html");
         }
         catch (OperationCanceledException)
         {
@@ -146,4 +203,6 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
             _ = Interlocked.Decrement(ref _requests);
         }
     }
+
+    private sealed record Reply(Uri Url, int Status, byte[] Body, Uri? Location, bool IsPage);
 }

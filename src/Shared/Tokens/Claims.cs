@@ -14,6 +14,16 @@ internal sealed class Claims
 
     private Claims(JsonElement root) => _root = root;
 
+    /// <summary>Google writes its issuer with or without the scheme.</summary>
+    public string? Issuer => Name("iss") is "accounts.google.com" ? "https://accounts.google.com" : Name("iss");
+
+    /// <summary>The client that got the token (RFC 9068 §2.2). Okta writes "cid", and Entra's v1 "appid".</summary>
+    public string? Client => Text("client_id") ?? Text("cid") ?? Text("azp") ?? Text("appid");
+
+    /// <summary>True for an ID, refresh or logout token that says so. Keycloak and Cognito name the kind.</summary>
+    public bool IsOfOtherKind => Has("at_hash") || Has("c_hash")
+        || Text("typ") is "ID" or "Refresh" or "Offline" or "Logout" || Text("token_use") is not (null or "access");
+
     /// <returns>Null unless the text is a JSON object.</returns>
     public static Claims? Parse(ReadOnlySpan<byte> json) => JsonText.ParseObject(json) is { } root ? new(root) : null;
 
@@ -41,21 +51,23 @@ internal sealed class Claims
             && list.EnumerateArray().Any(one => one.ValueKind == JsonValueKind.String && one.ValueEquals(audience)));
 
     /// <summary>Returns the address that the provider vouches for, or null.</summary>
-    /// <param name="trusted">A claim that the tenant trusts. Without one, "email" must be marked as verified.</param>
-    public string? Address(string? trusted) => trusted switch
+    /// <param name="trusted">
+    /// The claims that the tenant trusts, with commas between them. Without one, "email" must be marked as verified.
+    /// </param>
+    public string? Address(string? trusted, bool trustsUnverified) => trusted switch
     {
-        null => Flag("email_verified") == true ? Name("email") : null,
-        "email" => Flag("email_verified") == false ? null : Name("email"),
-        _ => Name(trusted),
+        null => trustsUnverified || Flag("email_verified") == true ? Name("email") : null,
+        "email" => trustsUnverified || Flag("email_verified") != false ? Name("email") : null,
+        _ when Has(trusted) || !trusted.Contains(',') => Name(trusted),
+        _ => trusted.Split(',').Select(claim => Address(claim.Trim(), trustsUnverified))
+            .OfType<string>().FirstOrDefault(),
     };
 
     /// <summary>
     /// Tells an access token from an ID token with the same audience. Only the former has a scope or the type of
-    /// RFC 9068 §2.1. Keycloak and Cognito also name the kind in a claim.
+    /// RFC 9068 §2.1, but it may have neither.
     /// </summary>
     /// <param name="type">The "typ" of the token's header.</param>
-    public bool IsAccessToken(string? type) =>
-        (Has("scope") || Has("scp") || type?.EndsWith("at+jwt", StringComparison.OrdinalIgnoreCase) == true)
-        && !Has("at_hash") && !Has("c_hash") && Text("typ") is not ("ID" or "Refresh" or "Offline" or "Logout")
-        && Text("token_use") is null or "access";
+    public bool IsAccessToken(string? type) => !IsOfOtherKind
+        && (Has("scope") || Has("scp") || type?.EndsWith("at+jwt", StringComparison.OrdinalIgnoreCase) == true);
 }

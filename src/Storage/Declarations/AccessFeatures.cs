@@ -44,7 +44,8 @@ internal static class AccessFeatures
             "API tokens",
             OfTenant("api_token").Copied(
                 Authority.Trusted, Text("folded").Key(), Text("name"), Bytes("digest", 32, 32).Secret(), TenantRole(),
-                Flag("can_write"), Time("created"), Text("created_by"), Time("expires").OrNull(),
+                Flag("can_write"), Flag("is_for_scim").Or(0), Time("created"), Text("created_by"),
+                Time("expires").OrNull(),
                 Time("last_used").OrNull().Usage()) with { RowsMax = TokenStore.PerTenantMax }),
         new(
             "second factors",
@@ -84,6 +85,9 @@ internal static class AccessFeatures
             OfTenant("login_provider").Copied(
                 Authority.Trusted, Text("issuer"), Text("client_id"), Encrypted(SecretColumns.ProviderSecret).OrNull(),
                 Text("audience").OrNull(), Text("mail_client_id").OrNull(), Text("mail_scope").OrNull(),
+                Text("other_issuers").OrNull(), Text("other_audiences").OrNull(), Text("allowed_clients").OrNull(),
+                Text("access_subject_claim").OrNull(), Flag("always_introspects").Or(0),
+                Flag("trusts_unverified").Or(0),
                 Text("address_claim").OrNull(), Text("subject_claim"), Flag("is_required").Or(0)),
             OwnRow(OwnerKind.User, Authority.Trusted, Text("provider_subject").OrNull()))
         {

@@ -10,6 +10,8 @@ internal sealed record TokenRow(
     string Name, TenantId? Tenant, int Role, bool CanWrite, DateTimeOffset Created, string CreatedBy,
     DateTimeOffset? Expires)
 {
+    public bool IsForScim { get; init; }
+
     public DateTimeOffset? LastUsed { get; init; }
 
     public string? TenantName { get; init; }
@@ -24,7 +26,7 @@ internal sealed class TokenStore(ISqlEngine engine)
 
     private const string Rows =
         "SELECT k.name, k.tenant, k.role, k.can_write, k.created, k.created_by, k.expires, k.last_used, t.name, "
-        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint) "
+        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint), k.is_for_scim "
         + "FROM api_token k LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
 
     public ValueTask<TokenRow?> FindAsync(byte[] digest, CancellationToken cancellationToken) =>
@@ -57,10 +59,10 @@ internal sealed class TokenStore(ISqlEngine engine)
                     .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
                 : await session.RunAsync(
                     "INSERT INTO api_token (digest, tenant, name, folded, role, can_write, created, created_by, "
-                    + "expires) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING",
+                    + "expires, is_for_scim) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
                     digest, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name), row.Role, row.CanWrite ? 1L : 0L,
-                    row.Created.ToUnixTimeMilliseconds(), row.CreatedBy, row.Expires?.ToUnixTimeMilliseconds())
-                    .ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+                    row.Created.ToUnixTimeMilliseconds(), row.CreatedBy, row.Expires?.ToUnixTimeMilliseconds(),
+                    row.IsForScim ? 1L : 0L).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
                 : DirectoryChange.Done,
             cancellationToken);
 
@@ -84,5 +86,6 @@ internal sealed class TokenStore(ISqlEngine engine)
         LastUsed = row.IsNull(7) ? null : row.Time(7),
         TenantName = row.IsNull(8) ? null : row.Text(8),
         IsTenantSuspended = row.Number(9) != 0,
+        IsForScim = row.Number(10) != 0,
     };
 }

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoProviderOptions +
         UndoImportOwners +
         UndoPersons +
         UndoDigestIndex +
@@ -82,6 +83,10 @@ internal static class LaterMigrations
     private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; DROP TABLE import_ledger; ";
 
     private const string UndoImportOwners = "DROP INDEX import_mark_owner; ";
+
+    /// <summary>The new columns of login_provider are dropped with their table.</summary>
+    private const string UndoProviderOptions =
+        "ALTER TABLE api_token DROP COLUMN is_for_scim; DROP INDEX user_group_external_id; ";
 
     private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
 

@@ -91,7 +91,11 @@ internal sealed record FullTenant(string Name, string AppPassword)
         };
         Assert.Null((await node.Service<DirectoryOperations>().SetAsync(Caller.Host, d, directory, Cancelled)).Refusal);
         var provider = new ProviderRequest(
-            "https://id.far.test", "console", "the client secret", "mail", "thunderbird", "mail", "upn", "oid", true);
+            "https://id.far.test", "console", "the client secret", "mail", "thunderbird", "mail", "upn", "oid", true)
+        {
+            OtherIssuers = ["https://id.far.test/v1"], OtherAudiences = ["api://mail"], AllowedClients = ["webmail"],
+            AccessSubjectClaim = "uid", AlwaysIntrospect = true, TrustUnverified = true,
+        };
         Assert.Null((await node.Service<ProviderOperations>().SetAsync(Caller.Host, d, provider, Cancelled)).Refusal);
         await AddRowsAsync(node, d);
         return new(d, phone.Value!.Password);
@@ -171,6 +175,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"domain key settings {d} --algorithms ed25519",
         $"domain mta-sts {d} --mode testing",
         $"token add reports --tenant {d} --scope read --expires 90d",
+        $"token add scim --tenant {d} --scope scim",
         $"import calendar {files}/lunch.ics --mailbox ann@{d}",
         $"calendar add ann@{d} Work",
         $"calendar publish ann@{d} Work --busy",

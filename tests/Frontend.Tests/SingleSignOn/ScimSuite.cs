@@ -21,7 +21,7 @@ public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync() => await UseTokenAsync(
-        $"scim --tenant {_domain = await node.AddTenantAsync()}");
+        $"scim --scope scim --tenant {_domain = await node.AddTenantAsync()}");
 
     public ValueTask DisposeAsync()
     {
@@ -155,6 +155,52 @@ public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
         await node.OkAsync($"user restore ann@{_domain}");
 
         Assert.Equal(bob, (string?)(await SendAsync(200, $"GET {group}"))["members"]!.AsArray().Single()!["value"]);
+    }
+
+    [Fact]
+    public async Task Filters_join_comparisons_with_and()
+    {
+        var (ann, bob) = (await IdOfAsync("ann"), await IdOfAsync("bob"));
+        var group = (string)(await SendAsync(
+            201, "POST Groups", $"{{'displayName':'R and D (]','members':[{{'value':'{ann}'}}]}}"))["id"]!;
+        await SendAsync(201, "POST Groups", $"{{'displayName':'Other','members':[{{'value':'{bob}'}}]}}");
+        await SendAsync(200, $"PATCH Users/{bob}", "{'Operations':[{'op':'replace','value':{'active':false}}]}");
+
+        foreach (var (url, expected) in ((string, string)[])
+        [
+            ($"Groups?filter=id eq '{group}' and members eq '{ann}'", group),
+            ($"Groups?filter=id eq '{group}' and members eq '{bob}'", ""),
+            ($"Groups?filter=id eq {group} AND members[value eq '{ann}']", group),
+            ($"Groups?filter=(members.value eq '{ann}') and (displayName eq 'r and d (]')", group),
+            ($"Groups?filter=members eq '{ann}' and members eq '{bob}'", ""),
+            ("Groups?filter=id eq 'unknown'", ""),
+            ($"Users?filter=id eq '{ann}' and userName eq 'ann@D' and active eq true", ann),
+            ($"Users?filter=id eq '{ann}' and userName eq 'bob@D'", ""),
+            ($"Users?filter=id eq '{ann}' and manager eq '{bob}'", ""),
+            ("Users?filter=active eq false", bob),
+            ("Users?filter=emails[type eq 'work'].value eq 'ann@D'", ann),
+            ("Users?filter=emails[type eq 'work'] eq 'ann@D'", ann),
+            ("Users?filter=emails[type eq 'work' and value eq 'ann@D']", ann),
+            ("Users?filter=emails[type eq 'home'].value eq 'ann@D'", ""),
+        ])
+        {
+            Assert.Equal((url, expected), (url, string.Join(' ', await IdsAsync(url))));
+        }
+
+        foreach (var wrong in (string[])
+        [
+            "id eq '1' and", "(id eq '1'", "id eq '1')", "id eq '1", "id eq '\\", "id eq", "not (id eq '1')",
+            "id eq '1' and title eq 'x'", "members[value eq '1' and value eq '2']", new('(', 2000),
+            string.Join(" and ", Enumerable.Repeat("id eq '1'", 9)),
+        ])
+        {
+            await SendAsync(400, $"GET Groups?filter={wrong}");
+        }
+
+        await SendAsync(204, $"DELETE Users/{ann}");
+        Assert.Empty(await IdsAsync($"Groups?filter=members eq '{ann}'"));
+        await InitializeAsync();
+        Assert.Empty(await IdsAsync($"Groups?filter=members eq '{bob}'"));
     }
 
     [Fact]

@@ -28,6 +28,9 @@ internal sealed class TestProvider : IAsyncDisposable
     /// <summary>The answers to introspection by token, and those of the token endpoint by code.</summary>
     public ConcurrentDictionary<string, JsonObject> Answers { get; } = [];
 
+    /// <summary>The answers of the UserInfo endpoint by token.</summary>
+    public ConcurrentDictionary<string, JsonObject> Users { get; } = [];
+
     /// <summary>Runs before each request. If it returns true, it has answered.</summary>
     public Func<HttpContext, Task<bool>> Intercept { get; set; } = _ => Task.FromResult(false);
 
@@ -71,10 +74,13 @@ internal sealed class TestProvider : IAsyncDisposable
     }
 
     /// <inheritdoc cref="ClaimsOf"/>
-    public string TokenOf(string address, string changes = "{}", string moreHeader = "")
+    public string TokenOf(string address, string changes = "{}", string moreHeader = "") =>
+        Sign(ClaimsOf(address, changes), moreHeader);
+
+    public string Sign(JsonObject claims, string moreHeader = "")
     {
         var signed = Encode($$"""{"alg":"ES256","kid":"key{{_keyNumber}}"{{moreHeader}}}""") + "."
-            + Encode(ClaimsOf(address, changes).ToJsonString());
+            + Encode(claims.ToJsonString());
         var signature = _key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256);
         return $"{signed}.{Base64Url.EncodeToString(signature)}";
     }
@@ -86,6 +92,9 @@ internal sealed class TestProvider : IAsyncDisposable
         Answers[token] = claims;
         return token;
     }
+
+    public void UseKeyOf(TestProvider other) =>
+        _key.ImportParameters(other._key.ExportParameters(includePrivateParameters: true));
 
     public void ReplaceKey()
     {
@@ -112,7 +121,11 @@ internal sealed class TestProvider : IAsyncDisposable
             == "Basic " + Convert.ToBase64String(Encoding.ASCII.GetBytes($"console:{Uri.EscapeDataString(Secret)}"));
         (http.Response.StatusCode, var body) = http.Request.Path.Value switch
         {
-            "/.well-known/openid-configuration" => (200, Discovery()),
+            "/.well-known/openid-configuration" => (200, Discovery(Issuer)),
+            "/other/.well-known/openid-configuration" => (200, Discovery($"{Issuer}/other/")),
+            "/authorize" => (200, "The login page"),
+            "/userinfo" => Users.TryGetValue(http.Request.Headers.Authorization.ToString()[7..], out var user)
+                ? (200, user) : (401, (object)new { error = "invalid_token" }),
             "/keys" => (200, Keys()),
             _ when !isClient => (401, new { error = "invalid_client" }),
             "/introspect" => (200, Answers.GetValueOrDefault(form["token"]!) ?? (object)new { active = false }),
@@ -122,12 +135,13 @@ internal sealed class TestProvider : IAsyncDisposable
         await http.Response.WriteAsync(JsonSerializer.Serialize(body));
     }
 
-    private JsonObject Discovery()
+    private JsonObject Discovery(string issuer)
     {
         JsonObject document = new()
         {
-            ["issuer"] = Issuer, ["jwks_uri"] = $"{Issuer}/keys", ["authorization_endpoint"] = $"{Issuer}/authorize",
+            ["issuer"] = issuer, ["jwks_uri"] = $"{Issuer}/keys", ["authorization_endpoint"] = $"{Issuer}/authorize",
             ["token_endpoint"] = $"{Issuer}/token", ["introspection_endpoint"] = $"{Issuer}/introspect",
+            ["userinfo_endpoint"] = $"{Issuer}/userinfo",
         };
         ChangeDiscovery(document);
         return document;

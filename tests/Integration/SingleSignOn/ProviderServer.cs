@@ -115,6 +115,28 @@ internal sealed class ProviderServer : IDisposable
             )!;
     }
 
+    /// <summary>Runs the code flow at Glewlwyd, and returns the access token. Its audience is its scope.</summary>
+    public async Task<string> GetGlewlwydTokenAsync(string redirectUri, string password)
+    {
+        using HttpClient client = new(new SocketsHttpHandler { AllowAutoRedirect = false });
+        client.BaseAddress = new($"http://127.0.0.1:{Port}/api/");
+        await CallAsync(client, HttpMethod.Post, "auth/", $$"""{"username":"person","password":"{{password}}"}""");
+        string verifier = RandomNumberGenerator.GetHexString(64);
+        string challenge = Base64Url.EncodeToString(SHA256.HashData(Encoding.ASCII.GetBytes(verifier)));
+        using HttpResponseMessage step = await client.GetAsync(
+            $"oidc/auth?client_id=console&response_type=code&scope=openid&redirect_uri={redirectUri}&nonce={challenge}"
+            + $"&code_challenge={challenge}&code_challenge_method=S256&g_continue", Cancelled);
+        using FormUrlEncodedContent form = new(new Dictionary<string, string?>
+        {
+            ["grant_type"] = "authorization_code", ["client_id"] = "console", ["redirect_uri"] = redirectUri,
+            ["code"] = HttpUtility.ParseQueryString(step.Headers.Location!.Query)["code"], ["code_verifier"] = verifier,
+        });
+        client.DefaultRequestHeaders.Authorization =
+            new("Basic", Convert.ToBase64String(Encoding.ASCII.GetBytes($"console:{Secret}")));
+        using HttpResponseMessage tokens = await client.PostAsync("oidc/token", form, Cancelled);
+        return (await tokens.Content.ReadFromJsonAsync<JsonElement>(Cancelled)).GetProperty("access_token").ToString();
+    }
+
     public void Dispose()
     {
         _process.Kill();

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
 using PuppeteerSharp;
@@ -63,6 +64,29 @@ public sealed class ProviderTests(SignOnSite site) : IClassFixture<SignOnSite>
         Assert.Contains(Person, await window.TextAsync(), StringComparison.Ordinal);
         Assert.Equal(403, await window.GoAsync("/login/callback/1?code=old&state=old"));
         await window.PhotographAsync("login-callback");
+    }
+
+    [Fact]
+    public async Task A_first_login_takes_its_address_from_the_UserInfo_of_Glewlwyd()
+    {
+        const string Domain = $"an{OtherDomain}";
+        const string Person = $"ann@{Domain}";
+        Tool.Require("curl");
+        using Workplace workplace = new();
+        Node.Admin("domain", "add", Domain);
+        Node.Admin("user", "add", Person);
+        string redirectUri = site.RedirectUriOf(Domain);
+        using ProviderServer glewlwyd =
+            await ProviderServer.StartGlewlwydAsync(workplace, redirectUri, Person, "a password");
+        site.Use(Domain, glewlwyd, "--address-claim", "email", "--audience", "mail", "--other-audience", "openid");
+        string token = await glewlwyd.GetGlewlwydTokenAsync(redirectUri, "a password");
+
+        string folders = Tool.Run(
+            "curl", "-sSk", "--noproxy", "*", "-u", $"{Person}:", "--oauth2-bearer", token,
+            $"imaps://{Node.Endpoint("imaps")}/");
+
+        Assert.DoesNotContain((byte)'@', Base64Url.DecodeFromChars(token.Split('.')[1]));
+        Assert.Contains("INBOX", folders, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class SignOnSite : IDisposable
     private ProviderServer Connect()
     {
         string tenant = Node.Admin("tenant", "list").Split('\n').Select(line => line.Split('\t')[0])
-            .First(name => name != ProviderTests.OtherDomain);
+            .First(name => !name.EndsWith(ProviderTests.OtherDomain, StringComparison.Ordinal));
         _provider = ProviderServer.StartOidcProvider(RedirectUriOf(tenant));
         Use(
             tenant,

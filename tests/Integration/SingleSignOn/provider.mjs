@@ -11,7 +11,10 @@ const claimsOf = (id) => ({ sub: id, email: Buffer.from(id, "hex").toString(), e
 const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" });
 const provider = new Provider(`http://127.0.0.1:${port}`, {
   clients: [
-    { client_id: "console", client_secret: "console secret", redirect_uris: [consoleRedirect] },
+    {
+      client_id: "console", client_secret: "console secret",
+      redirect_uris: [consoleRedirect, `https://mail.provider.test${new URL(consoleRedirect).pathname}`],
+    },
     {
       client_id: "roundcube", client_secret: "roundcube secret", application_type: "native",
       token_endpoint_auth_method: "client_secret_post", redirect_uris: ["http://127.0.0.1/index.php/login/oauth"],

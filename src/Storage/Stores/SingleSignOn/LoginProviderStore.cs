@@ -11,12 +11,16 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
 {
     private const string Find =
         "SELECT p.issuer, p.client_id, p.audience, p.mail_client_id, p.mail_scope, p.address_claim, p.subject_claim, "
-        + "p.is_required, t.name, p.client_secret FROM login_provider p LEFT JOIN tenant t ON t.id = p.tenant "
+        + "p.is_required, t.name, p.client_secret, p.other_issuers, p.other_audiences, p.allowed_clients, "
+        + "p.access_subject_claim, p.always_introspects, p.trusts_unverified "
+        + "FROM login_provider p LEFT JOIN tenant t ON t.id = p.tenant "
         + "WHERE p.tenant = $1 AND (p.tenant = 0 OR t.id IS NOT NULL)";
 
     private const string Insert =
         "INSERT INTO login_provider (tenant, issuer, client_id, audience, mail_client_id, mail_scope, address_claim, "
-        + "subject_claim, is_required, client_secret) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+        + "subject_claim, is_required, client_secret, other_issuers, other_audiences, allowed_clients, "
+        + "access_subject_claim, always_introspects, trusts_unverified) "
+        + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)";
 
     private const string Delete = "DELETE FROM login_provider WHERE tenant = $1";
 
@@ -59,7 +63,9 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
                 return await session.ChangeRowAsync(
                     Insert, tenant, provider.Issuer, provider.ClientId, provider.Audience, provider.MailClientId,
                     provider.MailScope, provider.AddressClaim, provider.SubjectClaim, provider.IsRequired ? 1L : 0L,
-                    secret).ConfigureAwait(false);
+                    secret, provider.OtherIssuers.Text, provider.OtherAudiences.Text, provider.AllowedClients.Text,
+                    provider.AccessSubjectClaim, provider.AlwaysIntrospects ? 1L : 0L,
+                    provider.TrustsUnverified ? 1L : 0L).ConfigureAwait(false);
             },
             cancellationToken);
     }
@@ -99,6 +105,12 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
                 SubjectClaim = row.Text(6),
                 IsRequired = row.Number(7) != 0,
                 TenantName = row.TextOrNull(8),
+                OtherIssuers = new(row.TextOrNull(10)),
+                OtherAudiences = new(row.TextOrNull(11)),
+                AllowedClients = new(row.TextOrNull(12)),
+                AccessSubjectClaim = row.TextOrNull(13),
+                AlwaysIntrospects = row.Number(14) != 0,
+                TrustsUnverified = row.Number(15) != 0,
             },
             row.IsNull(9) ? null : row.Octets(9)),
         tenant?.Value ?? 0);

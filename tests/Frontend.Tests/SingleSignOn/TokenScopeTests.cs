@@ -1,0 +1,101 @@
+using System.Net;
+using MailCluster.Actors.Cluster;
+using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Http;
+using MailCluster.Admin.MasterLogins;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.SingleSignOn;
+using MailCluster.Admin.Tokens;
+using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Tests.Management;
+using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Transfers;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.SingleSignOn;
+
+/// <summary>Tests the API tokens that work only for SCIM, and those that expire.</summary>
+[Collection(nameof(SqliteSignOnNode))]
+public sealed class TokenScopeTests(SqliteSignOnNode node)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_token_for_SCIM_has_no_other_permission_even_if_its_row_loses_the_scope()
+    {
+        var (d, bearers) = (await node.AddTenantAsync(), node.Service<BearerTokens>());
+        var token = (await node.RunAsync($"token add {d} --tenant {d} --scope scim")).Output.Trim();
+        Assert.Contains("\tscim\t", await node.OkAsync($"token list --tenant {d}"), StringComparison.Ordinal);
+        await node.SqlAsync("UPDATE api_token SET is_for_scim = 0 WHERE name = $1 RETURNING name", d);
+        using var client = new HttpClient { BaseAddress = node.Web };
+        client.DefaultRequestHeaders.Authorization = new("Bearer", token);
+
+        using var scim = await client.GetAsync("scim/v2/Users", Cancelled);
+        using var api = await client.GetAsync($"{AdminEndpoints.Prefix}/users/ann@{d}", Cancelled);
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.Forbidden), (scim.StatusCode, api.StatusCode));
+        Assert.DoesNotContain(Enum.GetValues<Permission>(), (await bearers.FindAsync(token, true, Cancelled))!.May);
+
+        // Version 0.7.0 takes only tokens of 68 characters.
+        Assert.NotEqual(68, token.Length);
+        Assert.Null(await bearers.FindAsync($"mct_{token[^64..]}", true, Cancelled));
+        await node.RefusedAsync("needs a tenant", "token add other --scope scim");
+        await node.RefusedAsync("tenant-admin", $"token add other --scope scim --tenant {d} --role help-desk");
+    }
+
+    [Fact]
+    public async Task A_token_that_expires_restores_no_backup_and_obtains_no_master_login()
+    {
+        var (d, file) = (await node.AddTenantAsync(), Path.Combine(node.Running.DataDirectory, "brief-token"));
+        await File.WriteAllTextAsync(file, (await node.RunAsync($"token add {d} --expires 1d")).Output, Cancelled);
+        string[][] sources = [await node.BackUpAsync(), ["--backup", ManagedNode.BackupName]];
+        foreach (var source in sources)
+        {
+            Assert.True(await IsRefusedAsync(["tenant", "restore-backup", d, .. source]));
+            Assert.True(await IsRefusedAsync(["mailbox", "restore-backup", $"ann@{d}", .. source]));
+            Assert.False(await IsRefusedAsync(["tenant", "restore-backup", d, "--dry-run", .. source]));
+        }
+
+        var brief = Caller.Host with { Expires = DateTimeOffset.MaxValue };
+        var (masters, apps) = (node.Service<MasterLoginOperations>(), node.Service<AppPasswordOperations>());
+        Assert.NotNull(await masters.SetAsync(brief, $"ann@{d}", true, Cancelled));
+        Assert.Null(await masters.SetAsync(Caller.Host, $"ann@{d}", true, Cancelled));
+        Assert.NotNull((await apps.AddAsync(brief, $"ann@{d}", new("phone"), Cancelled)).Refusal);
+        Assert.True(await IsRefusedAsync(["user", "passwd", $"ann@{d}", "--password", "a new secret"]));
+        Assert.Null(await masters.SetAsync(brief, $"ann@{d}", false, Cancelled));
+        Assert.Null((await apps.AddAsync(brief, $"ann@{d}", new("phone"), Cancelled)).Refusal);
+
+        async Task<bool> IsRefusedAsync(string[] line)
+        {
+            var run = await CommandRun.AsPersonAsync(
+                null, [.. line, "--url", $"{node.Running.Url}", "--token-file", file]);
+            Assert.True(run.Code == 0 || run.Error.Contains("that expires", StringComparison.Ordinal), run.Error);
+            return run.Code != 0;
+        }
+    }
+
+    [Fact]
+    public async Task The_scope_and_the_newer_provider_settings_wait_for_the_last_old_node()
+    {
+        var d = await node.AddTenantAsync();
+        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
+        var (providers, plain) = (Create<ProviderOperations>(), new ProviderRequest("https://id.far.test", "console"));
+        var entry = new SettingsEntry(new SavedSettings { ["login_provider"] = [new() { ["allowed_clients"] = "a" }] });
+
+        Refusal?[] refusals =
+        [
+            (await Create<TokenOperations>().AddAsync(Caller.Host, new("scim", d, "scim"), Cancelled)).Refusal,
+            (await providers.SetAsync(Caller.Host, d, plain with { AllowedClients = ["a"] }, Cancelled)).Refusal,
+            (await Create<SettingsImportOperations>().ImportAsync(Caller.Host, d, new([entry], [d]), Cancelled))
+                .Refusal,
+        ];
+
+        Assert.All(refusals, refusal => Assert.Equal("The cluster is being upgraded", refusal?.Title));
+        Assert.Null((await providers.SetAsync(Caller.Host, d, plain, Cancelled)).Refusal);
+
+        T Create<T>() =>
+            ActivatorUtilities.CreateInstance<T>(node.Running.Node.Services, new ClusterUpgrade(() => [old]));
+    }
+}
