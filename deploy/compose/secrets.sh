@@ -28,3 +28,4 @@ if [ -n "$env_file" ] && ! grep -qs '^MAILCLUSTER_MASTER_KEY=' "$env_file"; then
   printf '\nMAILCLUSTER_MASTER_KEY=%s\n' "$key" >>"$env_file"
 fi
 echo "Keep a copy of $directory/master_key on another machine. A backup cannot be decrypted without it."
+echo "Once the nodes run, use 'mailcluster passwords seal'. Losing the key then also loses the passwords."

@@ -46,6 +46,7 @@ using MailCluster.Admin.Reload;
 using MailCluster.Admin.Removed;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Restores;
+using MailCluster.Admin.Sealing;
 using MailCluster.Admin.Search;
 using MailCluster.Admin.SecondFactors;
 using MailCluster.Admin.SendAs;
@@ -183,6 +184,7 @@ internal static class AdminFeatures
             AdministratorCommand.AddTo),
         new([typeof(PasswordRuleOperations), typeof(PasswordHint), typeof(PasswordRuleStore)],
             PasswordRuleEndpoints.Map, () => PasswordRuleJson.Default, PasswordRuleCommand.AddTo),
+        new([typeof(SealingOperations)], SealingEndpoints.Map, () => SealingJson.Default, SealingCommand.AddTo),
         new([typeof(TokenOperations)], TokenEndpoints.Map, () => TokenJson.Default, TokenCommand.AddTo),
         new([typeof(WebhookOperations), typeof(WebhookStore)], WebhookEndpoints.Map, () => WebhookJson.Default,
             WebhookCommand.AddTo),

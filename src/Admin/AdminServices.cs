@@ -11,6 +11,7 @@ internal static class AdminServices
     public static void AddAdmin(this IServiceCollection services, string tokenFile)
     {
         services.AddSingleton<CallerDirectory>().AddSingleton<Authenticator>().AddSingleton<BearerTokens>();
+        services.AddSingleton<AdministratorPasswords>();
         services.AddSingleton<NewPasswords>().AddSingleton<MemberDirectory>();
         services.AddSingleton<AuditLog>().AddSingleton<AdministratorStore>().AddSingleton<TokenStore>();
         foreach (var feature in AdminFeatures.All)

@@ -25,6 +25,8 @@ internal static class AccountServices
         services.AddSingleton(new AccountOptions
         {
             Iterations = options.Accounts.ScramIterations,
+            AdministratorIterations =
+                Math.Max(options.Accounts.AdministratorIterations, options.Accounts.ScramIterations),
             Realms = options.Accounts.RealmMap,
             NameLifetime = ChangeTopic.CacheLifetime,
             ForwardsElsewhere = true,

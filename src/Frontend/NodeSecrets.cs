@@ -21,6 +21,12 @@ internal static class NodeSecrets
             engine, protector, cluster?.Name, time, loggers.CreateLogger("MailCluster.Secrets"));
         await encryption.OpenAsync(options.Store.MasterKeyFile, CancellationToken.None);
         services.AddSingleton(protector).AddSingleton(_ => encryption);
+        services.AddSingleton(_ => new PasswordSealing(engine, cluster is null ? (SqliteMailStore)store : null));
+        if (protector.HasKey)
+        {
+            services.AddJobs<PasswordSealing>(static sealing => [sealing.CreateJob()]);
+        }
+
         if (options.Store.MasterKeyFile is not null || cluster is not null)
         {
             services.AddJobs<StoreEncryption>(static secrets => [secrets.CreateJob()]);

@@ -43,6 +43,7 @@ public sealed class RunningNode : IAsyncLifetime
             ["MailCluster:Pop3:Bindings:0:Name"] = "pop3",
             ["MailCluster:Pop3:Bindings:0:Endpoint"] = "127.0.0.1:0",
             ["MailCluster:Http:Endpoint"] = "127.0.0.1:0",
+            ["MailCluster:Accounts:AdministratorIterations"] = "4096",
             ["MailCluster:Node:DrainTimeout"] = "00:00:05",
             ["MailCluster:BackPressure:MinFreeDisk"] = MinFreeDisk.ToString(CultureInfo.InvariantCulture),
 

@@ -183,6 +183,23 @@ public sealed class StoredDataTests
         mail.WriteMany(node, user: 1);
         mail.AssertIntact(node);
         Assert.Equal(0, node.Stop());
+        AssertLoginsSurviveSealing(settings, now);
+    }
+
+    /// <summary>Each step has a new node, so that no cache answers. The second one also raises the counts.</summary>
+    private static void AssertLoginsSurviveSealing(NodeSettings settings, JsonNode expected)
+    {
+        (settings.Root["Store"] ??= new JsonObject())["MasterKeyFile"] ??=
+            settings.Workplace.Write("master.key", new string('7', 64));
+        settings.SeedUsers = 0;
+        foreach ((string command, int iterations) in ((string, int)[])[("seal", 4096), ("unseal", 4097)])
+        {
+            settings.Root["Accounts"] = new JsonObject { ["ScramIterations"] = iterations };
+            using Node node = Node.Start(settings);
+            node.Admin("passwords", command);
+            AssertHas(node, expected);
+            Assert.Equal(0, node.Stop());
+        }
     }
 
     /// <summary>Reads the data with Python's poplib and imaplib, as was done when the data set was created.</summary>

@@ -30,7 +30,7 @@ public sealed partial class MailboxRuleTests
         // These touch no mailbox. What they send passes the queue, which asks.
         "junk-training", "rspamd-lessons", "junk-lesson-limit", "report-expiry", "report-sending", "webhooks",
         "greylist-expiry", "trace-retention", "audit-retention", "dkim-rotation", "mx-check", "certificate-orders",
-        "directory-sync",
+        "directory-sync", "password-sealing",
     ];
 
     /// <summary>The rule, the changes of state, and a constant that MoveStateTests compares with the rule.</summary>

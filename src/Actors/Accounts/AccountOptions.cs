@@ -66,6 +66,9 @@ public sealed record AccountOptions
     /// </summary>
     public int Iterations { get; init; } = 4096;
 
+    /// <summary>The count for administrators, who never use SCRAM. OWASP asks for 600,000.</summary>
+    internal int AdministratorIterations { get; init; } = 600_000;
+
     /// <summary>
     /// Maps Windows logon names such as "CORP\alice" to addresses. By default, a realm maps to the domain of the same
     /// name.

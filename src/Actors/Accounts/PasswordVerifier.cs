@@ -28,6 +28,7 @@ public sealed class PasswordVerifier : IDisposable
     /// <summary>Runs memory-hard hashes one at a time, because each may need 256 MiB.</summary>
     private readonly WorkLane _largeLane;
     private readonly PasswordCache _recent;
+    private readonly IterationUpgrade _upgrade;
     private readonly DecoyKeys _decoys;
     private readonly RealmMap _realms;
 
@@ -41,6 +42,7 @@ public sealed class PasswordVerifier : IDisposable
         _largeLane = new WorkLane("large derivation", 1, Math.Min(options.DerivationQueueMax, LargeQueueMax));
         _iterations = options.Iterations;
         _recent = new(options.PasswordCacheEntries, options.PasswordLifetime, time) { IsRenewedByUse = true };
+        _upgrade = new(directory, _lane, options.Iterations, time);
         _decoys = new DecoyKeys(options.Iterations, options.DecoySecret);
         _realms = options.Realms;
     }
@@ -64,13 +66,13 @@ public sealed class PasswordVerifier : IDisposable
     {
         try
         {
-            var account = await FindAsync(question.User, cancellationToken);
+            var account = Readable(await FindAsync(question.User, cancellationToken));
             var mayLogIn = account is { Suspended: false, HasPassword: true } && IsOwn(question, account);
             if (mayLogIn && _recent.Contains(account!, question.Password, out var known)
                 && Allows(account!, known, isConsole))
             {
                 _metrics.PasswordAccepted(cached: true);
-                return Accepted(account!, known);
+                return Accepted(await RaiseAsync(account!, question.Password, cancellationToken), known);
             }
 
             var derived = await DeriveAsync(account, question, cancellationToken);
@@ -100,7 +102,7 @@ public sealed class PasswordVerifier : IDisposable
 
             _recent.Add(account!, question.Password, derived.AppPassword);
             _metrics.PasswordAccepted(cached: false);
-            return Accepted(account!, derived.AppPassword);
+            return Accepted(await RaiseAsync(account!, question.Password, cancellationToken), derived.AppPassword);
         }
         catch (StoreUnavailableException)
         {
@@ -117,7 +119,7 @@ public sealed class PasswordVerifier : IDisposable
     {
         try
         {
-            var account = await FindAsync(question.User, cancellationToken);
+            var account = Readable(await FindAsync(question.User, cancellationToken));
             return new SaslAnswer.Keys(
                 account is { NeedsAppPassword: true, Keys: { } own }
                     ? _decoys.For(question.User) with { Salt = own.Salt, Iterations = own.Iterations }
@@ -166,6 +168,7 @@ public sealed class PasswordVerifier : IDisposable
             {
                 null => "no such user",
                 { Suspended: true } => "the user or the tenant is suspended",
+                { PasswordProblem: { } problem } => problem,
                 { IsContained: true } => "the account is contained as stolen",
                 { HasNoLogin: true } => "a shared mailbox or a room, whose account is disabled in the directory",
                 { RequiresProvider: true } => "not an app password or a token, and the tenant requires single sign-on",
@@ -181,14 +184,6 @@ public sealed class PasswordVerifier : IDisposable
             return "wrong name or password";
         }
     }
-
-    /// <summary>Checks an administrator's password in the hashing queue. Returns null if the queue is full.</summary>
-    /// <param name="keys">Null if there is no such administrator. The check takes as long then.</param>
-    internal async ValueTask<bool?> TryMatchAsync(
-        ScramKeys? keys, string name, string password, CancellationToken cancellationToken) => _lane.TryRun(
-            await TenantOfAsync(name, cancellationToken),
-            () => ScramSha256.Matches(keys ?? _decoys.For(name), password)) is { } matches
-            ? await matches.WaitAsync(cancellationToken) : null;
 
     public void Dispose()
     {
@@ -208,9 +203,24 @@ public sealed class PasswordVerifier : IDisposable
     /// <summary>
     /// Chooses the hashing queue by the name's domain alone, so that the wait does not reveal whether the user exists.
     /// </summary>
-    private async ValueTask<TenantId> TenantOfAsync(string user, CancellationToken cancellationToken) =>
+    internal async ValueTask<TenantId> TenantOfAsync(string user, CancellationToken cancellationToken) =>
         AddressName.TryParse(_realms.AddressOf(user) ?? user, out var name)
             ? await _directory.FindTenantAsync(name.Domain, cancellationToken) ?? default : default;
+
+    /// <summary>A password that cannot be checked is never called wrong, or clients would forget it.</summary>
+    private static AccountRecord? Readable(AccountRecord? account) =>
+        account?.PasswordProblem is { } problem ? throw new StoreUnavailableException(problem) : account;
+
+    private async ValueTask<AccountRecord> RaiseAsync(AccountRecord account, string password, CancellationToken stop)
+    {
+        if (_upgrade.IsDue(account))
+        {
+            account = await _upgrade.RunAsync(account, password, stop);
+            _recent.Add(account, password, null);
+        }
+
+        return account;
+    }
 
     private async ValueTask<SaslAnswer> AskDirectoryAsync(
         AccountRecord account, string password, CancellationToken cancellationToken)

@@ -40,7 +40,11 @@ public sealed record AccountRecord(
 
     /// <summary>True if the account has any password, so the user can log in unless suspended.</summary>
     public bool HasPassword => !HasNoLogin
-        && (Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null);
+        && (Keys is not null || ForeignHash is not null || !AppPasswords.IsEmpty || DirectoryKey is not null
+            || PasswordProblem is not null);
+
+    /// <summary>Why this node cannot open the sealed credentials, or null. No password may be judged then.</summary>
+    internal string? PasswordProblem { get; init; }
 
     internal PasswordStamp PasswordStamp => new(
         CredentialVersion,

@@ -62,7 +62,7 @@ internal sealed class AdministratorOperations(
         }
 
         var (role, tenant) = grant.Value;
-        var keys = await hasher.HashAsync(caller, null, wanted.Password, cancellationToken);
+        var keys = await hasher.HashForAdministratorAsync(caller, wanted.Password, cancellationToken);
         var row = new AdministratorRow(
             AdministratorStore.NewId(), wanted.Name, tenant.Id, (int)role,
             keys, time.GetUtcNow()) { TenantName = tenant.Name };
@@ -86,7 +86,7 @@ internal sealed class AdministratorOperations(
         }
 
         using var audit = caller.Audit("admin.password", found.Value!.Tenant, found.Value.Name);
-        var keys = await hasher.HashAsync(caller, null, given.Password, cancellationToken);
+        var keys = await hasher.HashForAdministratorAsync(caller, given.Password, cancellationToken);
         return Refusal.From(await store.SetKeysAsync(found.Value.Id, keys, cancellationToken), "administrator", name);
     }
 

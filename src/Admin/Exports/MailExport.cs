@@ -200,8 +200,9 @@ internal sealed class MailExport(
             await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
             {
                 var password = !plan.HasPasswords ? null
-                    : user.Keys is { } keys ? ScramKeysText.Write(keys)
-                    : user.ForeignHash;
+                    : user.Password.Problem is { } problem ? throw new StoreUnavailableException(problem)
+                    : user.Password.Keys is { } keys ? ScramKeysText.Write(keys)
+                    : user.Password.Hash;
                 yield return SpreadsheetText.Row(
                     $"{user.LocalPart}@{domain.Name}", password ?? "", user.IsSuspended ? "true" : "false",
                     QuotaOf(user.StorageOctets), plan.Tenant.Name, user.Name ?? "");

@@ -29,8 +29,8 @@ internal sealed class CustomerOperations(
         if (customer.Administrator is { } name)
         {
             // Nobody learns the generated password. The invitation replaces it.
-            var keys = await hasher.HashAsync(
-                caller, null, customer.Password ?? GeneratedPassword.Make(), cancellationToken);
+            var keys = await hasher.HashForAdministratorAsync(
+                caller, customer.Password ?? GeneratedPassword.Make(), cancellationToken);
             var ((link, hash), expires) = (invitations.NewLink(), invitations.ExpiryFor(caller, null));
             access = customer.Password is null ? new(name, null, null, link, expires) : new(name, null);
             rows = rows with

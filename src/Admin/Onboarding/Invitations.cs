@@ -63,7 +63,8 @@ internal sealed class Invitations(
             return weak;
         }
 
-        var keys = await hasher.HashAsync(caller, person.User, password, cancellationToken);
+        var keys = person.User is null ? await hasher.HashForAdministratorAsync(caller, password, cancellationToken)
+            : await hasher.HashAsync(caller, person.User, password, cancellationToken);
         using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
         return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
             && await authenticator.FindAsync(person.LoginId, cancellationToken) is { } renewed ? renewed : s_invalid;

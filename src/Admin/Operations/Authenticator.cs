@@ -1,11 +1,9 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Operations;
@@ -39,7 +37,8 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
 }
 
 /// <summary>Checks the passwords of console logins. The caller applies the limits on failed logins.</summary>
-internal sealed class Authenticator(AdministratorStore administrators, PasswordVerifier verifier, ISqlEngine engine)
+internal sealed class Authenticator(
+    AdministratorStore administrators, AdministratorPasswords passwords, PasswordVerifier verifier, ISqlEngine engine)
 {
     /// <summary>The refusal for a wrong password, an unknown name and a suspended user alike.</summary>
     public static readonly Refusal Wrong =
@@ -61,17 +60,60 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
             return Wrong;
         }
 
-        var administrator = await administrators.FindAsync(name, cancellationToken);
-        if (await verifier.TryMatchAsync(administrator?.Keys, name, password, cancellationToken) is not { } matches)
+        // The slot comes first. If a full queue stopped only wrong passwords, guesses would not count as failures.
+        var queue = await verifier.TenantOfAsync(name, cancellationToken);
+        if (!passwords.TryEnter(queue))
         {
             return s_unavailable;
         }
 
-        if (matches && Of(administrator) is { } login)
+        try
         {
-            return login;
-        }
+            var administrator = await administrators.FindAsync(name, cancellationToken);
+            if (administrator?.PasswordProblem is { } problem)
+            {
+                return s_unavailable with { Detail = problem };
+            }
 
+            var stored = Of(administrator) is null ? null : administrator!.Keys;
+            if (stored is not null
+                && await passwords.CheckAsync(queue, stored, password, cancellationToken) is { } keys)
+            {
+                return Of(await RaiseAsync(administrator!, keys, cancellationToken))!;
+            }
+
+            // Every failure includes one check at an administrator's cost. A user's success needs none.
+            var user = await VerifyUserAsync(name, password, cancellationToken);
+            if (user.IsRefused && stored is null)
+            {
+                _ = await passwords.CheckAsync(queue, null, password, cancellationToken);
+            }
+
+            return user;
+        }
+        finally
+        {
+            passwords.Leave(queue);
+        }
+    }
+
+    private async Task<AdministratorRow> RaiseAsync(AdministratorRow row, ScramKeys keys, CancellationToken stop)
+    {
+        try
+        {
+            return keys.Iterations > row.Keys.Iterations && await administrators.RaiseAsync(row, keys, stop)
+                ? row with { Keys = keys } : row;
+        }
+        catch (StoreUnavailableException)
+        {
+            // The next login tries again.
+            return row;
+        }
+    }
+
+    private async Task<Outcome<Login>> VerifyUserAsync(
+        string name, string password, CancellationToken cancellationToken)
+    {
         return await verifier.CheckAsync(
             new SaslStep.CheckPassword("", name, password), isConsole: true, cancellationToken) switch
         {
@@ -89,13 +131,13 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         : Of(await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(id)), cancellationToken));
 
     private static Login? Of(AdministratorRow? row) => row is null or { IsTenantSuspended: true } ? null : new(
-        -row.Id, Stamp(row.Keys.StoredKey.AsSpan()),
+        -row.Id, Stamp(SessionStamps.Of(row.Keys), row.PasswordProblem),
         new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id },
         Step(row.HasSecondFactor, row.TenantRequiresSecondFactor)) { ProviderSubject = row.ProviderSubject };
 
     private static Login? Of(AccountRecord? user) => user is not { Suspended: false, HasNoLogin: false } ? null : new(
         user.Id.Value,
-        Stamp(user.Keys is { } keys ? keys.StoredKey.AsSpan() : Encoding.UTF8.GetBytes(user.ForeignHash ?? "")),
+        Stamp(SessionStamps.Of(user), user.PasswordProblem),
         new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },
         Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword)
     {
@@ -103,8 +145,9 @@ internal sealed class Authenticator(AdministratorStore administrators, PasswordV
         RequiresProvider = user.RequiresProvider,
     };
 
-    private static long Stamp(ReadOnlySpan<byte> credential) =>
-        BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(credential));
+    /// <summary>A node without the master key must not end sessions that other nodes can serve.</summary>
+    private static long Stamp(long stamp, string? problem) =>
+        problem == SecretProtector.NoKey ? throw new StoreUnavailableException(problem) : stamp;
 
     private static SecondStep Step(bool hasFactor, bool isRequired) =>
         hasFactor ? SecondStep.Verify : isRequired ? SecondStep.Enrol : SecondStep.None;

@@ -19,6 +19,9 @@ internal sealed class NewPasswords(AccountOptions options)
         Caller caller, AccountRecord? account, string password, CancellationToken cancellationToken) =>
         RunAsync(caller, iterations => PasswordHasher.HashFor(account, password, iterations), cancellationToken);
 
+    public Task<ScramKeys> HashForAdministratorAsync(Caller caller, string password, CancellationToken stop) =>
+        RunAsync(caller, _ => PasswordHasher.Hash(password, options.AdministratorIterations), stop);
+
     /// <param name="hash">Receives the configured number of iterations.</param>
     public Task<T> RunAsync<T>(Caller caller, Func<int, T> hash, CancellationToken cancellationToken)
     {

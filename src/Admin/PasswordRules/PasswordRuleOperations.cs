@@ -1,4 +1,6 @@
+using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sealing;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
@@ -9,7 +11,7 @@ namespace MailCluster.Admin.PasswordRules;
 /// Manages and applies the password rule. It always binds people in the console. A token only gets a warning until the
 /// host sets a rule, so that existing scripts keep working.
 /// </summary>
-internal sealed class PasswordRuleOperations(PasswordRuleStore store)
+internal sealed class PasswordRuleOperations(PasswordRuleStore store, SealingOperations sealing)
 {
     public async Task<Outcome<PasswordRule>> FindAsync(Caller caller, CancellationToken cancellationToken) =>
         caller.Require(Permission.ReadMailbox) is { } denied ? denied : await store.ReadAsync(cancellationToken);
@@ -59,6 +61,14 @@ internal sealed class PasswordRuleOperations(PasswordRuleStore store)
 
         caller.Warn($"The password is weak. {fault}");
         return null;
+    }
+
+    /// <summary>Checks a user's password, which may be given as a hash.</summary>
+    public async Task<Refusal?> CheckGivenAsync(
+        Caller caller, string login, ForeignPassword? given, CancellationToken cancellationToken)
+    {
+        await sealing.WarnOfStrongHashesAsync(caller, [(given as ForeignPassword.Hash)?.Value.Text], cancellationToken);
+        return await CheckAsync(caller, login, (given as ForeignPassword.Clear)?.Password, cancellationToken);
     }
 
     /// <summary>Adds a fault for each weak password of an import, or warns the caller of them.</summary>

@@ -24,7 +24,7 @@ internal sealed class ProvisioningOperations(
     CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
     AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, ExportStore accounts,
     IQuotaStore limits, AdministratorOperations administrators, AdministratorStore administratorStore,
-    NameOperations names)
+    NameOperations names, NewPasswords hasher)
 {
     private const string Inherit = "inherit";
 
@@ -160,7 +160,8 @@ internal sealed class ProvisioningOperations(
                 "The administrator has another role or tenant", $"To change these, remove {name} first.");
         }
 
-        return wanted.Password is { } password && !Matches(stored.Value.Keys, password)
+        return wanted.Password is { } password
+            && !await hasher.RunAsync(caller, _ => Matches(stored.Value.Keys, password), cancellationToken)
             && await administrators.SetPasswordAsync(caller, name, new(password), cancellationToken) is { } refusal
                 ? refusal
                 : found;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Sealing;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 using static System.FormattableString;
@@ -29,6 +30,16 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
     private readonly Option<string?> _backup = new("--backup")
     {
         Description = "A backup that the node itself reads, as 'restores --backups' lists it",
+    };
+
+    private readonly Option<string?> _masterKey = new("--master-key")
+    {
+        Description = "The file with the backup's master key, if the backup comes from another store",
+    };
+
+    private readonly Option<bool> _withoutPasswords = new("--without-passwords")
+    {
+        Description = "Leaves out the sealed passwords that cannot be read, if the backup's master key is lost",
     };
 
     private readonly Option<bool> _noRevive = new("--no-revive")
@@ -112,17 +123,37 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         return view;
     }
 
-    private static async Task<RestoreView> UploadAsync(
-        AdminClient client, BackupReader backup, NewRestore wanted, bool isDryRun, Action<long, long> progress,
+    /// <summary>Checks the key here too, because the node's refusal of a large upload would not arrive.</summary>
+    private async Task<BackupSelection> SelectAsync(
+        AdminClient client, BackupReader backup, NewRestore wanted, ParseResult arguments,
         CancellationToken cancellationToken)
     {
+        if (arguments.GetValue(_masterKey) is { } keyFile)
+        {
+            await backup.UseKeyAsync(keyFile, cancellationToken);
+        }
+
         var found = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
         var selection = found.Value ?? throw new CommandException(ExitCode.NoInput, found.Refusal!.Detail);
+        if (arguments.GetValue(_withoutPasswords) || selection.Start.PasswordKey is not { } key)
+        {
+            return selection with { Start = selection.Start with { PasswordKey = null } };
+        }
+
+        return key.RefusalBy((await SealingCommand.ReadAsync(client, cancellationToken)).DataKey) is { } needsKey
+            ? throw new CommandException(ExitCode.Refused, needsKey) : selection;
+    }
+
+    private async Task<RestoreView> UploadAsync(
+        AdminClient client, BackupReader backup, NewRestore wanted, ParseResult arguments, Action<long, long> progress,
+        CancellationToken cancellationToken)
+    {
+        var selection = await SelectAsync(client, backup, wanted, arguments, cancellationToken);
         using var content = new BackupWire(
             backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages));
         content.Headers.ContentType = new(BackupWire.MediaType);
         var query = new UrlQuery("restores/upload").Add("noRevive", wanted.NoRevive ? "true" : null)
-            .Add("dryRun", isDryRun ? "true" : null);
+            .Add("dryRun", arguments.GetValue(_dryRun) ? "true" : null);
         try
         {
             return await client.PostAsync(
@@ -155,7 +186,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 ? "Restores a tenant's missing domains, users, aliases and mail from a backup, while the node runs"
                 : "Restores a mailbox's missing folders and messages from a backup, while the node runs")
         {
-            _name, _file, _database, _backup, _noRevive, _dryRun, _json,
+            _name, _file, _database, _backup, _masterKey, _withoutPasswords, _noRevive, _dryRun, _json,
         };
         var start = isTenant ? "tenant restore-backup 'Example Ltd'" : "mailbox restore-backup ann@example.test";
         command.SetExamples(
@@ -166,6 +197,15 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 is not [{ Length: > 0 }])
             {
                 result.AddError("Name the backup with one of --file, --database and --backup.");
+            }
+            else if (result.GetValue(_masterKey) is "")
+            {
+                result.AddError("--master-key needs a file name.");
+            }
+            else if (result.GetValue(_backup) is not null
+                && (result.GetValue(_masterKey) is not null || result.GetValue(_withoutPasswords)))
+            {
+                result.AddError("--master-key and --without-passwords need --file or --database.");
             }
         });
         command.SetAction(RunAsync);
@@ -191,7 +231,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 terminal, isDryRun ? "Comparing" : "Restoring", arguments.GetValue(_json),
                 progress => local is null
                     ? FollowAsync(client, wanted, isDryRun, progress, cancellationToken)
-                    : UploadAsync(client, local, wanted, isDryRun, progress, cancellationToken));
+                    : UploadAsync(client, local, wanted, arguments, progress, cancellationToken));
             Show(view, arguments.GetValue(_json));
         }
         catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)

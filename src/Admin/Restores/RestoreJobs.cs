@@ -46,6 +46,11 @@ internal sealed partial class RestoreJobs(
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
         }
 
+        if (start.PasswordKey?.RefusalBy(secrets.Key?.Id) is { } needsKey)
+        {
+            return Refusal.Conflict("The backup needs its own master key", needsKey);
+        }
+
         var options =
             new WriteOptions(Authority.Trusted, isDryRun, secrets, SettingChecks.FindProblem) { IsRestore = true };
         var directory = await DirectoryRestore.OpenAsync(engine, time, start, options, revives, cancellationToken);

@@ -6,6 +6,7 @@ using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Sealing;
 using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -18,7 +19,8 @@ namespace MailCluster.Admin.UserImports;
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(
     CallerDirectory lookup, IPasswordStore store, ITenantStore tenants, AliasTargets aliasTargets,
-    ImportTenants importTenants, ImportQuotas quotas, NewPasswords hasher, PasswordRuleOperations rule)
+    ImportTenants importTenants, ImportQuotas quotas, NewPasswords hasher, PasswordRuleOperations rule,
+    SealingOperations sealing)
 {
     /// <summary>A commit of this many rows delays other writes by less than a second.</summary>
     public const int RowsMax = 20_000;
@@ -60,6 +62,7 @@ internal sealed class ImportOperations(
         await rule.CheckAsync(caller, import.Users, faults, cancellationToken);
         var users = await hasher.RunAsync(
             caller, iterations => Users(import.Users, iterations, faults), cancellationToken);
+        await sealing.WarnOfStrongHashesAsync(caller, users.Select(static user => user.ForeignHash), cancellationToken);
         var aliases = Aliases(import.Aliases, faults);
         var warnings = new List<ImportNote>();
         var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);

@@ -61,7 +61,7 @@ internal sealed class UserOperations(
             return Refusal.Conflict("The address is an alias", $"Remove the alias {user.Address} first.");
         }
 
-        if (await rule.CheckAsync(caller, user.Address, ClearTextOf(password?.Value), cancellationToken) is { } weak)
+        if (await rule.CheckGivenAsync(caller, user.Address, password?.Value, cancellationToken) is { } weak)
         {
             return weak;
         }
@@ -115,7 +115,7 @@ internal sealed class UserOperations(
             return Refusal.Invalid("The password", "Choose a password that differs from the temporary one.");
         }
 
-        if (await rule.CheckAsync(caller, account.Address, ClearTextOf(password.Value), cancellationToken) is { } weak)
+        if (await rule.CheckGivenAsync(caller, account.Address, password.Value, cancellationToken) is { } weak)
         {
             return weak;
         }
@@ -194,8 +194,6 @@ internal sealed class UserOperations(
             : Refusal.Invalid(
                 "The password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.");
     }
-
-    private static string? ClearTextOf(ForeignPassword? password) => (password as ForeignPassword.Clear)?.Password;
 
     private static UserView View(AccountRecord row) => new(
         row.Address, row.HasPassword, row.Suspended, row.Id.Value,

@@ -47,12 +47,14 @@ public sealed record LogonOptions(
 
     public ImmutableArray<IPNetwork> TrustedNetworks { get; init; } = [];
 
+    internal int AdministratorIterations { get; init; } = 600_000;
+
     internal static LogonOptions Read(OptionReader reader)
     {
         var options = new LogonOptions(
             reader.Number("ScramIterations", 4096, 4096, 10_000_000,
-                "The number of PBKDF2 iterations for new passwords. RFC 7677 §4 asks for at least 4096. Stored "
-                + "passwords keep the count that they were hashed with."),
+                "The number of PBKDF2 iterations for users' passwords. Cyrus SASL clients refuse more than 65536. A "
+                + "login that sends the password raises a lower stored count, unless the user has app passwords."),
             reader.Number("MaxCachedLogons", 1_000_000, 0, 16_777_216,
                 "How many recent successful logins are cached, each as a keyed hash. The cache avoids running PBKDF2 "
                 + "every time that a client polls. An entry takes about 100 bytes, and lasts until the password "
@@ -72,6 +74,9 @@ public sealed record LogonOptions(
                 + "name, in lower case.",
                 [], RealmOptions.Read))
         {
+            AdministratorIterations = reader.Number("AdministratorIterations", 600_000, 4096, 10_000_000,
+                "The number of PBKDF2 iterations for administrators' passwords, unless ScramIterations is higher. A "
+                + "login raises a lower stored count."),
             MaxLogonFailuresPerSource = reader.Limit("MaxLogonFailuresPerSource", 100, 1, 1_000_000,
                 "The maximum number of failed logins from one IP address within LogonFailureWindow, across all "
                 + "connections and protocols. Further logins from that address get a temporary failure. The default "

@@ -87,6 +87,16 @@ public static class ScramSha256
     }
 
     /// <summary>
+    /// Hashes a password again with a higher count. The salt stays, so simultaneous logins derive the same keys.
+    /// Returns null if the password was typed in another form than when it was set, whose keys would be lost.
+    /// </summary>
+    /// <param name="password">A password that <see cref="Matches"/> has accepted.</param>
+    internal static ScramKeys? Raise(ScramKeys keys, string password, int iterations) =>
+        Forms(keys) == 1 || Derive(password, keys.Salt.AsSpan(), keys.Iterations).StoredKey.AsSpan()
+            .SequenceEqual(keys.StoredKey.AsSpan())
+            ? Derive(password, keys.Salt.AsSpan(), iterations) : null;
+
+    /// <summary>
     /// Checks in constant time that H(ClientProof XOR HMAC(StoredKey, AuthMessage)) = StoredKey (RFC 5802 §3).
     /// </summary>
     /// <param name="serverSignature">

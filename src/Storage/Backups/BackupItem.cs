@@ -20,7 +20,22 @@ internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = n
 /// <param name="Mailbox">The one address to restore, or null for the whole tenant.</param>
 /// <param name="Messages">The number of messages that follow.</param>
 internal sealed record BackupStart(
-    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages);
+    string History, long NextAccount, SavedTenant Tenant, string? Mailbox, long Messages)
+{
+    /// <summary>Null unless sealed passwords follow, which the node must be able to open.</summary>
+    public BackupKey? PasswordKey { get; init; }
+}
+
+/// <summary>The ids of the keys under which a backup's passwords are sealed.</summary>
+internal sealed record BackupKey(string DataKey, string MasterKeys)
+{
+    /// <summary>A restore changes no existing user, so a second one could not add the passwords.</summary>
+    /// <returns>Why a store with this data key refuses the backup, or null.</returns>
+    public string? RefusalBy(string? dataKey) => dataKey == DataKey ? null
+        : $"The backup's passwords were sealed by another store, under the master key {MasterKeys}. Run the command "
+            + "restore-backup with --file or --database, and name that key's file with --master-key. If the key is "
+            + "lost, add --without-passwords instead.";
+}
 
 internal sealed record SavedTenant(long Id, string Name, SavedSettings Settings, SavedScript[] Scripts);
 

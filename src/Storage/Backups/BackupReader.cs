@@ -5,6 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Backups;
@@ -44,6 +45,21 @@ internal sealed class BackupReader : IAsyncDisposable
         string connectionString, TimeProvider time, CancellationToken cancellationToken) => await OpenAsync(
         await PostgresInspection.OpenAsync(connectionString, "", "", time, cancellationToken).ConfigureAwait(false),
         cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Makes the reader decrypt passwords and other secrets, for a store with another data key.</summary>
+    /// <exception cref="StoreOpenException">The file does not hold the backup's master key.</exception>
+    public async Task UseKeyAsync(string file, CancellationToken cancellationToken)
+    {
+        var master = MasterKey.Read(file);
+        if (_schema.Has("data_key.id") && await _backup.ReadAsync(DataKeyStore.ReadAsync, cancellationToken)
+            .ConfigureAwait(false) is { IsActive: true } state)
+        {
+            _backup.Secrets.Use(
+                state.Unwrap(master) ?? throw new StoreOpenException(
+                    $"It needs the master key {state.MasterKeyIds}, but {file} contains the key {master.Id}."),
+                encrypts: false);
+        }
+    }
 
     /// <summary>Returns null if the backup has no such tenant.</summary>
     public async Task<BackupSelection?> FindTenantAsync(string name, CancellationToken cancellationToken) =>
@@ -88,6 +104,7 @@ internal sealed class BackupReader : IAsyncDisposable
                     await foreach (var entry in mailboxes.ReadAsync(domain, user, cancellationToken)
                         .ConfigureAwait(false))
                     {
+                        Decrypt(OwnerKind.User, entry.Item.User?.Settings);
                         yield return entry;
                     }
                 }
@@ -124,8 +141,28 @@ internal sealed class BackupReader : IAsyncDisposable
 
     private static long Id(ISqlRow row) => row.Number(0);
 
-    private ValueTask<SavedSettings> ReadSettingsAsync(SettingsOwner owner, CancellationToken cancellationToken) =>
-        _backup.ReadAsync(session => SettingsReader.ReadAsync(session, owner, _schema), cancellationToken);
+    private async ValueTask<SavedSettings> ReadSettingsAsync(SettingsOwner owner, CancellationToken cancellationToken)
+    {
+        var settings = await _backup.ReadAsync(
+            session => SettingsReader.ReadAsync(session, owner, _schema), cancellationToken).ConfigureAwait(false);
+        Decrypt(owner.Kind, settings);
+        return settings;
+    }
+
+    /// <summary>Without the backup's key, the secrets stay encrypted, and the node tries its own key.</summary>
+    private void Decrypt(OwnerKind owner, SavedSettings? settings)
+    {
+        if (_backup.Secrets.HasKey)
+        {
+            settings?.Decrypt(owner, _backup.Secrets);
+        }
+    }
+
+    private async ValueTask<BackupKey?> FindPasswordKeyAsync(ISqlSession session) =>
+        !_backup.Secrets.HasKey && _schema.Has("data_key.password_key") && await session.FindAsync(
+            "SELECT password_key FROM data_key WHERE password_state <> 0", static row => row.Text(0))
+            .ConfigureAwait(false) is { } id
+            ? new(id, (await DataKeyStore.ReadAsync(session).ConfigureAwait(false)).MasterKeyIds) : null;
 
     /// <param name="column">The column of the table "account" whose value selects the accounts to count.</param>
     private async Task<BackupStart> StartAsync(
@@ -140,12 +177,13 @@ internal sealed class BackupReader : IAsyncDisposable
             .ConfigureAwait(false);
         var settings =
             await ReadSettingsAsync(new(OwnerKind.Tenant, tenant, ""), cancellationToken).ConfigureAwait(false);
+        var key = await _backup.ReadAsync(FindPasswordKeyAsync, cancellationToken).ConfigureAwait(false);
         return (await ListAsync(
             $"SELECT {history}, (SELECT next FROM id_block WHERE kind = 'account'), "
             + $"(SELECT {count} ON m.mailbox = a.id WHERE a.{column} = $2), name FROM tenant WHERE id = $1",
             row => new BackupStart(
                 row.Text(0), row.Number(1), new(tenant, row.Text(3), settings, scripts), mailbox, row.Number(2)),
-            cancellationToken, tenant, value).ConfigureAwait(false))[0];
+            cancellationToken, tenant, value).ConfigureAwait(false))[0] with { PasswordKey = key };
     }
 
     /// <param name="only">The id of the one account to list, or 0 for all.</param>

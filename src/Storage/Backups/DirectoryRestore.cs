@@ -89,13 +89,14 @@ internal sealed class DirectoryRestore(
 
     /// <summary>Returns the saved settings that an existing entry lacks.</summary>
     public async ValueTask<string[]> CompareAsync(
-        SettingsOwner owner, SavedSettings settings, CancellationToken cancellationToken) =>
-    [
-        .. (await engine.ReadAsync(
+        SettingsOwner owner, SavedSettings settings, CancellationToken cancellationToken)
+    {
+        settings.OpenCredentials(owner.Kind, options.Secrets);
+        var notes = await engine.ReadAsync(
             session => new SettingsWriter(session, owner, options with { IsDryRun = true }, null).WriteAsync(settings),
-            cancellationToken).ConfigureAwait(false))
-            .Where(static note => note.Problem is null).Select(static note => note.Setting),
-    ];
+            cancellationToken).ConfigureAwait(false);
+        return [.. notes.Where(static note => note.Problem is null).Select(static note => note.Setting)];
+    }
 
     /// <summary>Returns the present names of the addresses that were renamed, by their folded saved names.</summary>
     public async ValueTask<Dictionary<string, string>> FindRenamedAsync(

@@ -16,8 +16,8 @@ internal static class AccessFeatures
                 OwnerKind.User, Authority.Trusted,
                 [
                     .. ScramKeys().Select(static column => column.OrNull()),
-                    Text("foreign_hash", 4096).Secret().OrNull(),
-                    Text("app_passwords", 1 << 20).Secret().OrNull()
+                    Sealable(CredentialColumn.ImportedHash, 0, 4096).OrNull(),
+                    Sealable(CredentialColumn.AppPasswords, 0, 1 << 20).OrNull()
                         with { IsRight = true, WithoutUsage = SavedAppPasswords.WithoutUse },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
                 ]) with { IsIndivisible = true })
@@ -147,7 +147,7 @@ internal static class AccessFeatures
     private static DeclaredColumn[] ScramKeys() =>
     [
         Bytes("salt", 1, 1024).Secret(), Number("iterations", 1, 10_000_000).Secret(),
-        Bytes("stored_key", 32, 32).Secret(), Bytes("server_key", 32, 96).Secret(),
+        Sealable(CredentialColumn.StoredKey, 32, 32), Sealable(CredentialColumn.ServerKey, 32, 96),
     ];
 
     /// <summary>The id of a recovery code is its hash.</summary>

@@ -28,6 +28,9 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     /// <summary>Set if the store encrypts the value with its data key.</summary>
     public SecretColumn? Encryption { get; private init; }
 
+    /// <summary>Set if the value is sealed while the store's passwords are.</summary>
+    public CredentialColumn? Credential { get; private init; }
+
     /// <summary>Why the value is not copied, or null if it is.</summary>
     public string? Reason { get; private init; }
 
@@ -75,6 +78,14 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
 
     public static DeclaredColumn Encrypted(SecretColumn column) =>
         Bytes(column.Column).Secret() with { Encryption = column };
+
+    /// <summary>The limits are those of the plain value.</summary>
+    public static DeclaredColumn Sealable(CredentialColumn column, int min, int max) =>
+        new(column.Name, column.IsText ? ColumnType.Text : ColumnType.Bytes, min, max)
+        {
+            IsSecret = true,
+            Credential = column,
+        };
 
     public static DeclaredColumn Link(string name, string nameOfId, string? idOfName) =>
         Text(name).Key() with { NameOfId = nameOfId, IdOfName = idOfName };

@@ -36,7 +36,7 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
         var targets = batch.ForEachName(
             DirectoryReads.FindAlias, DirectoryReads.AliasTypes, DirectoryReads.AliasTarget);
         var accounts = batch.ForEachName(
-            DirectoryReads.FindAccount, DirectoryReads.AccountTypes, DirectoryReads.Account);
+            DirectoryReads.FindAccount, DirectoryReads.AccountTypes, DirectoryReads.Account(engine.Secrets));
         var fills = use == NameUse.Directory ? [] : Array.ConvertAll(parts.Value, part => part.Join(batch, use));
         return engine.ReadByIndexAsync(
             async session =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Lookups;
 
@@ -8,6 +9,8 @@ internal sealed class GroupedSession(ISqlReader engine) : ISqlSession, IHeldQuer
 {
     private readonly TaskCompletionSource _answered = new();
     private List<SqlLookup>? _held = [];
+
+    public SecretProtector Secrets => engine.Secrets;
 
     /// <summary>Returns the session of the group that is collecting on this thread, or null.</summary>
     public static GroupedSession? Find(ISqlReader engine) =>

@@ -279,7 +279,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var spooled = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Spool, cancellationToken)
             .ConfigureAwait(false);
         Mailboxes = new PostgresMailboxStore(pool);
-        var engine = new PostgresSqlEngine(pool, feed, options, _time);
+        var engine = new PostgresSqlEngine(pool, feed, options, _time) { Secrets = Secrets };
         var plain = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
         var sealedBodies = new SealedBodyStore(
             plain, new(engine, isSqlite: false), Secrets, inline, options.UnreferencedFor, _time, log);

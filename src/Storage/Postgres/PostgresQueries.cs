@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Data;
+using MailCluster.Storage.Secrets;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -11,6 +12,8 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
 
     /// <summary>True if the session has the settings of <see cref="LookupBatch"/> already.</summary>
     public bool IsTuned { get; init; }
+
+    public SecretProtector Secrets { get; init; } = SecretProtector.None;
 
     public ValueTask<int> RunAsync(string sql, params object?[] values) => Sql.RunAsync(connection, sql, stop, values);
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -31,20 +32,23 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
         remove => feed.QuotaChanged -= value;
     }
 
+    public required SecretProtector Secrets { get; init; }
+
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.ReadAsync(
-            static (connection, read, stop) => read(new PostgresQueries(connection, stop)), read, cancellationToken);
+            static (connection, call, stop) => call.Read(call.Engine.Session(connection, false, stop)),
+            (Read: read, Engine: this), cancellationToken);
 
     public ValueTask<T> ReadByIndexAsync<T>(
         Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.LookUpAsync(
-            static (lent, read, stop) => read(new PostgresQueries(lent.Connection, stop) { IsTuned = lent.IsTuned }),
-            read, cancellationToken);
+            static (lent, call, stop) => call.Read(call.Engine.Session(lent.Connection, lent.IsTuned, stop)),
+            (Read: read, Engine: this), cancellationToken);
 
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
     {
         write = AuditScope.Join(write, time);
-        return pool.WriteAsync((connection, stop) => write(new PostgresQueries(connection, stop)), cancellationToken);
+        return pool.WriteAsync((connection, stop) => write(Session(connection, false, stop)), cancellationToken);
     }
 
     public async Task<T> ChangeAsync<T>(
@@ -92,6 +96,9 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
         }
     }
 
+    private PostgresQueries Session(NpgsqlConnection connection, bool isTuned, CancellationToken stop) =>
+        new(connection, stop) { IsTuned = isTuned, Secrets = Secrets };
+
     /// <returns>Null if the change has not begun, because a lock was busy or an object has changed tenants.</returns>
     private async Task<NoticedChange<T>?> TryAsync<T>(
         Func<ISqlSession, ValueTask<bool>> takeLocks, Func<ISqlSession, ValueTask<NoticedChange<T>>> write,
@@ -103,7 +110,7 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
             return await pool.WriteAsync<NoticedChange<T>?>(
                 async (connection, stop) =>
                 {
-                    var session = new PostgresQueries(connection, stop);
+                    var session = Session(connection, false, stop);
                     hasBegun = await takeLocks(session).ConfigureAwait(false);
                     if (!hasBegun)
                     {

@@ -26,6 +26,9 @@ internal sealed class DataKey
     /// <summary>Starts every value that this key has encrypted.</summary>
     public ReadOnlySpan<byte> Prefix => _prefix;
 
+    /// <summary>Identifies the key without revealing it.</summary>
+    public string Id => Convert.ToHexStringLower(Prefix[Marker.Length..]);
+
     public static DataKey Generate() => new(RandomNumberGenerator.GetBytes(SealedBox.KeyBytes));
 
     /// <exception cref="CryptographicException">The value is damaged, or another master key wrapped it.</exception>

@@ -13,12 +13,25 @@ internal sealed class SecretProtector
     public const string NoKey =
         "The store's secrets are encrypted, but this node has no master key. Set Store.MasterKeyFile and restart it.";
 
+    public const string DamagedPassword =
+        "A sealed password is damaged or comes from another store. Its owner needs a new password.";
+
     private volatile DataKey? _key;
     private volatile bool _encrypts;
     private int _lacksKey;
+    private int _hasDamage;
 
     /// <summary>Raised once, when a node without the key finds that the store is encrypted.</summary>
     public event Action? KeyMissed;
+
+    /// <summary>Raised once, when the node's key does not open a password.</summary>
+    public event Action? DamageFound;
+
+    /// <summary>For sessions outside a node's engine. It never gets a key.</summary>
+    public static SecretProtector None { get; } = new();
+
+    /// <summary>For credentials, whose form depends on the <see cref="SealState"/>.</summary>
+    public DataKey? Key => _key;
 
     /// <summary>True if new secrets are encrypted.</summary>
     public bool Encrypts => _encrypts;
@@ -68,6 +81,23 @@ internal sealed class SecretProtector
         {
             KeyMissed?.Invoke();
         }
+    }
+
+    /// <summary>Makes the node log why it cannot open a password, and returns the reason.</summary>
+    public string ReportUnreadablePassword()
+    {
+        if (!HasKey)
+        {
+            MissKey();
+            return NoKey;
+        }
+
+        if (Interlocked.Exchange(ref _hasDamage, 1) == 0)
+        {
+            DamageFound?.Invoke();
+        }
+
+        return DamagedPassword;
     }
 
     /// <inheritdoc cref="Protect"/>

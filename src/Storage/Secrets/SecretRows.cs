@@ -61,6 +61,7 @@ internal static class SecretRows
                 .ConfigureAwait(false);
         }
 
+        await CredentialTable.DiscardAsync(session, key).ConfigureAwait(false);
         if (key is null)
         {
             await DataKeyStore.DeleteAsync(session).ConfigureAwait(false);
@@ -70,7 +71,7 @@ internal static class SecretRows
     private static string IsUnreadable(SecretColumn column) =>
         $"substr({column.Column}, 1, 8) = $1 AND substr({column.Column}, 1, 16) <> $2";
 
-    private static object?[] Prefixes(DataKey? key) =>
+    public static object?[] Prefixes(DataKey? key) =>
         [DataKey.Marker.ToArray(), key is null ? new byte[1] : key.Prefix.ToArray()];
 
     private static async Task<(int Found, int Changed)> EncryptSomeAsync(

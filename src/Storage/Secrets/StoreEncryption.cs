@@ -84,6 +84,7 @@ internal sealed partial class StoreEncryption(
             _key = Check(state, keyFile).Data!;
         }
 
+        protector.DamageFound += () => DamageFound(log);
         protector.Use(_key, state.IsActive);
         if (!state.IsActive)
         {
@@ -155,6 +156,12 @@ internal sealed partial class StoreEncryption(
     [LoggerMessage(
         4102, LogLevel.Error,
         "Another node has encrypted the store's secrets, and this node has no master key. Mail that it has to sign is "
-        + "deferred. Set Store.MasterKeyFile and restart this node.")]
+        + "deferred, and so are logins with sealed passwords. Set Store.MasterKeyFile and restart this node.")]
     private static partial void KeyMissed(ILogger log);
+
+    [LoggerMessage(
+        4103, LogLevel.Error,
+        "A sealed password is damaged or comes from another store. Its owner's logins get a temporary error until a "
+        + "new password is set. Further cases are not logged.")]
+    private static partial void DamageFound(ILogger log);
 }

@@ -51,7 +51,7 @@ public sealed class SqliteMailStore : IMailStore
         _readers = new Readers(
             () => StoreFile.Open(directory.DatabasePath, options, options.ReaderCacheKibibytes), options, log,
             _metrics);
-        var engine = new SqliteSqlEngine(_readers, _lane, time);
+        var engine = new SqliteSqlEngine(_readers, _lane, time) { Secrets = Secrets };
 
         // The sweeper knows all downloads of a single node, so the bodies of an erased user need not wait.
         var removed = new RemovedStore(engine, options.Removed, time, erasedBodiesAge: options.UnreferencedFor);
@@ -141,6 +141,9 @@ public sealed class SqliteMailStore : IMailStore
     internal StoreSweeper Sweeper { get; }
 
     internal IJobStore JobStore => new SqliteJobStore(Engine);
+
+    /// <inheritdoc cref="Writer.TryEmptyLogAsync"/>
+    internal Task<bool> TryEmptyLogAsync() => _writer.TryEmptyLogAsync();
 
     /// <exception cref="StoreOpenException">
     /// The store cannot be opened, and nothing was left half written. The message is for the administrator.

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -15,6 +16,8 @@ internal sealed partial class SqliteQueries(Database database) : ISqlSession
     /// inserted together share most of those copies.
     /// </summary>
     private const int RowsPerInsert = 50;
+
+    public SecretProtector Secrets { get; init; } = SecretProtector.None;
 
     public ValueTask<int> RunAsync(string sql, params object?[] values)
     {
@@ -146,9 +149,11 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
 
     public event Action? LimitsChanged;
 
+    public required SecretProtector Secrets { get; init; }
+
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         new(readers.Ask(
-            database => database.ReadTogether(() => Completed(read(new SqliteQueries(database)))), cancellationToken));
+            database => database.ReadTogether(() => Completed(read(Session(database)))), cancellationToken));
 
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken) =>
         EnqueueAsync(write, touchesMailboxes: false, cancellationToken);
@@ -187,13 +192,15 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
         return task.IsCompletedSuccessfully ? task.Result : default!;
     }
 
+    private SqliteQueries Session(Database database) => new(database) { Secrets = Secrets };
+
     // Once the work is queued, it cannot be cancelled.
     private Task<T> EnqueueAsync<T>(
         Func<ISqlSession, ValueTask<T>> write, bool touchesMailboxes, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         write = AuditScope.Join(write, time);
-        var work = new WriterWork<T>(database => Completed(write(new SqliteQueries(database))), touchesMailboxes);
+        var work = new WriterWork<T>(database => Completed(write(Session(database))), touchesMailboxes);
         if (!lane.TryEnqueue(work))
         {
             work.Failed(new StoreUnavailableException("The commit queue is full."));

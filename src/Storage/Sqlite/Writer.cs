@@ -46,6 +46,7 @@ internal sealed class Writer
     private long _faultLogged;
     private bool _recoveryIsDue;
     private bool _copyRest;
+    private TaskCompletionSource<bool>? _emptied;
     private long _position;
 
     public Writer(Database database, WriterContext context)
@@ -86,6 +87,15 @@ internal sealed class Writer
     {
         Volatile.Write(ref _copyRest, true);
         _context.Lane.Wake();
+    }
+
+    /// <summary>Truncates the log between two batches. Returns false if a reader still needs it.</summary>
+    public Task<bool> TryEmptyLogAsync()
+    {
+        var request = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        request = Interlocked.CompareExchange(ref _emptied, request, null) ?? request;
+        CopyRest();
+        return request.Task;
     }
 
     private void Run()
@@ -377,14 +387,15 @@ internal sealed class Writer
             return;
         }
 
+        Volatile.Write(ref _copyRest, false);
+        var emptied = Interlocked.Exchange(ref _emptied, null);
         try
         {
-            Volatile.Write(ref _copyRest, false);
             var (log, copied) = _database.CopyLog();
             _context.Wal.Copied(log, copied);
-            if (log == copied && _context.Wal.FileOctets > _context.Options.WalOctetsMax)
+            if (log == copied && (emptied is not null || _context.Wal.FileOctets > _context.Options.WalOctetsMax))
             {
-                // The file grew because of a long-running reader or a late checkpoint.
+                // The file grows because of a long-running reader or a late checkpoint.
                 _database.CutLog();
             }
         }
@@ -395,6 +406,7 @@ internal sealed class Writer
         finally
         {
             _context.Wal.Copying.Exit();
+            emptied?.SetResult(_context.Wal.FileOctets == 0);
         }
     }
 

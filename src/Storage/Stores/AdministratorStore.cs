@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -11,6 +12,9 @@ namespace MailCluster.Storage.Stores;
 internal sealed record AdministratorRow(
     long Id, string Name, TenantId? Tenant, int Role, ScramKeys Keys, DateTimeOffset Created)
 {
+    /// <inheritdoc cref="AccountRecord.PasswordProblem"/>
+    public string? PasswordProblem { get; init; }
+
     public string? TenantName { get; init; }
 
     public bool IsTenantSuspended { get; init; }
@@ -38,7 +42,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
 
     public ValueTask<AdministratorRow?> FindAsync(string name, CancellationToken cancellationToken) => engine.ReadAsync(
-        session => session.FindAsync(Rows + "a.folded = $1", Read, Folded.Tenant(name)), cancellationToken);
+        session => session.FindAsync(Rows + "a.folded = $1", Read(session), Folded.Tenant(name)), cancellationToken);
 
     public ValueTask<AdministratorRow?> FindAsync(long id, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => FindAsync(session, id), cancellationToken);
@@ -47,8 +51,8 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
         TenantId? tenant, string after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
-            Rows + $"a.tenant {(tenant is null ? ">=" : "=")} $1 AND a.folded > $2 ORDER BY a.folded LIMIT $3", Read,
-            tenant?.Value ?? 0, Folded.Tenant(after), limit),
+            Rows + $"a.tenant {(tenant is null ? ">=" : "=")} $1 AND a.folded > $2 ORDER BY a.folded LIMIT $3",
+            Read(session), tenant?.Value ?? 0, Folded.Tenant(after), limit),
         cancellationToken);
 
     /// <returns>Conflict if the tenant has too many administrators.</returns>
@@ -65,21 +69,43 @@ internal sealed class AdministratorStore(ISqlEngine engine)
             "INSERT INTO administrator (salt, iterations, stored_key, server_key, id, tenant, name, folded, "
             + "role, created) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
             [
-                .. Values(row.Keys), row.Id, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name),
+                .. await CredentialWriter.ValuesAsync(session, row.Keys).ConfigureAwait(false),
+                row.Id, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name),
                 row.Role, row.Created.ToUnixTimeMilliseconds(),
             ]).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
         : DirectoryChange.Done;
 
     public static ValueTask<AdministratorRow?> FindAsync(ISqlSession session, long id) =>
-        session.FindAsync(Rows + "a.id = $1", Read, id);
+        session.FindAsync(Rows + "a.id = $1", Read(session), id);
 
-    public static ValueTask<DirectoryChange> SetKeysAsync(ISqlSession session, long id, ScramKeys keys) =>
-        session.ChangeRowAsync(
+    public static async ValueTask<DirectoryChange> SetKeysAsync(ISqlSession session, long id, ScramKeys keys) =>
+        await session.ChangeRowAsync(
             "UPDATE administrator SET salt = $1, iterations = $2, stored_key = $3, server_key = $4 WHERE id = $5",
-            [.. Values(keys), id]);
+            [.. await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false), id]).ConfigureAwait(false);
 
     public Task<DirectoryChange> SetKeysAsync(long id, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => SetKeysAsync(session, id, keys), cancellationToken);
+
+    /// <summary>Stores new keys of the same password, and keeps its sessions.</summary>
+    /// <returns>False if the password has changed since the row was read.</returns>
+    public Task<bool> RaiseAsync(AdministratorRow row, ScramKeys keys, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                _ = await session.NumberAsync("SELECT id FROM administrator WHERE id = $1 FOR UPDATE", row.Id)
+                    .ConfigureAwait(false);
+                var old = SessionStamps.Of(row.Keys);
+                var current = await FindAsync(session, row.Id).ConfigureAwait(false);
+                if (current is null || SessionStamps.Of(current.Keys) != old)
+                {
+                    // A simultaneous login has derived the same keys.
+                    return current is not null && SessionStamps.Of(current.Keys) == SessionStamps.Of(keys);
+                }
+
+                await SessionStamps.RenewAsync(session, -row.Id, old, keys).ConfigureAwait(false);
+                return await SetKeysAsync(session, row.Id, keys).ConfigureAwait(false) == DirectoryChange.Done;
+            },
+            cancellationToken);
 
     public Task<DirectoryChange> RemoveAsync(long id, CancellationToken cancellationToken) => engine.ChangeAsync(
         DirectoryScope.OfLogin(-id), default(ChangeNotice),
@@ -91,13 +117,14 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         },
         cancellationToken);
 
-    private static object[] Values(ScramKeys keys) =>
-        [keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()];
+    private static Func<ISqlRow, AdministratorRow> Read(ISqlSession session) =>
+        row => Read(row, new(row, session.Secrets));
 
-    private static AdministratorRow Read(ISqlRow row) => new(
+    private static AdministratorRow Read(ISqlRow row, CredentialReader credentials) => new(
         row.Number(0), row.Text(1), row.Number(2) == 0 ? null : new TenantId(row.Number(2)), (int)row.Number(3),
-        new ScramKeys([.. row.Octets(4)], (int)row.Number(5), [.. row.Octets(6)], [.. row.Octets(7)]), row.Time(8))
+        credentials.Keys(4) ?? new([.. row.Octets(4)], (int)row.Number(5), [], []), row.Time(8))
     {
+        PasswordProblem = credentials.Problem,
         TenantName = row.IsNull(9) ? null : row.Text(9),
         IsTenantSuspended = row.Number(10) != 0,
         TenantRequiresSecondFactor = row.Number(11) != 0,

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -81,6 +82,8 @@ internal sealed class AuditScope : AuditEntry, IDisposable
 
     private sealed class WatchedSession(ISqlSession session) : ISqlSession
     {
+        public SecretProtector Secrets => session.Secrets;
+
         public bool HasChanged { get; private set; }
 
         public async ValueTask<int> RunAsync(string sql, params object?[] values)

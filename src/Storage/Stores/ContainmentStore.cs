@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -33,9 +34,10 @@ internal sealed class ContainmentStore(ISqlEngine engine)
             {
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
                     .ConfigureAwait(false);
+                var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
                 return await session.ChangeRowAsync(
-                    Contain, user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant, keys.Salt.ToArray(),
-                    keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()).ConfigureAwait(false);
+                    Contain, [user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant, .. values])
+                    .ConfigureAwait(false);
             },
             cancellationToken);
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -55,6 +56,7 @@ internal static class DirectoryInserts
     {
         foreach (var batch in accounts.Chunk(BatchRows))
         {
+            var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
             var first = await TakeIdsAsync(session, "account", batch.Length).ConfigureAwait(false);
             long[] ids = [.. Enumerable.Range(0, batch.Length).Select(index => first + index)];
             await session.InsertAsync(
@@ -67,9 +69,9 @@ internal static class DirectoryInserts
                     Column("folded", batch, static account => Folded.LocalPart(account.LocalPart)),
                     Column("salt", batch, static account => account.Keys?.Salt.ToArray()),
                     Column("iterations", batch, static account => account.Keys?.Iterations),
-                    Column("stored_key", batch, static account => account.Keys?.StoredKey.ToArray()),
-                    Column("server_key", batch, static account => account.Keys?.ServerKey.ToArray()),
-                    Column("foreign_hash", batch, static account => account.ForeignHash),
+                    Column("stored_key", batch, account => credentials.StoredKey(account.Keys)),
+                    Column("server_key", batch, account => credentials.ServerKey(account.Keys)),
+                    Column("foreign_hash", batch, account => credentials.ImportedHash(account.ForeignHash)),
                     Column("suspended", batch, static account => account.Suspended),
                     Column("storage_octets", batch, static account => account.StorageOctets),
                     Column("directory_key", batch, static account => account.DirectoryKey),

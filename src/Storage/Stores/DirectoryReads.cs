@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores;
@@ -86,17 +87,20 @@ internal static class DirectoryReads
         await session.FindAsync(
             "SELECT d.folded FROM account a JOIN domain d ON d.id = a.domain WHERE a.id = $1",
             static row => row.Text(0), id.Value).ConfigureAwait(false) is { } domain
-            ? await session.FindAsync(Accounts + "AND a.id = $2", Account, domain, id.Value).ConfigureAwait(false)
+            ? await session.FindAsync(Accounts + "AND a.id = $2", Account(session.Secrets), domain, id.Value)
+                .ConfigureAwait(false)
             : null;
 
     public static ValueTask<AccountRecord?> FindAccountAsync(
         this ISqlSession session, string localPart, string domain) =>
-        session.FindAsync(Accounts + "AND a.folded = $2", Account, Folded.Domain(domain), Folded.LocalPart(localPart));
+        session.FindAsync(
+            Accounts + "AND a.folded = $2", Account(session.Secrets), Folded.Domain(domain),
+            Folded.LocalPart(localPart));
 
     public static ValueTask<ImmutableArray<AccountRecord>> ListAccountsAsync(
         this ISqlSession session, string domain, string after, int limit) =>
         session.ListAsync(
-            Accounts + "AND a.folded > $2 ORDER BY a.folded LIMIT $3", Account, Folded.Domain(domain),
+            Accounts + "AND a.folded > $2 ORDER BY a.folded LIMIT $3", Account(session.Secrets), Folded.Domain(domain),
             Folded.LocalPart(after), limit);
 
     public static async ValueTask<AliasRecord?> FindAliasAsync(
@@ -138,15 +142,17 @@ internal static class DirectoryReads
             TrustedServers = row.IsNull(5) ? null : row.Text(5),
         };
 
-    public static AccountRecord Account(ISqlRow row)
+    public static Func<ISqlRow, AccountRecord> Account(SecretProtector secrets) => row => Account(row, secrets);
+
+    private static AccountRecord Account(ISqlRow row, SecretProtector secrets)
     {
         var directoryKey = row.IsNull(15) ? null : row.Text(15);
         var (isContained, isShared) = (row.Number(19) != 0, row.Number(22) != 0);
         var requiresProvider = row.NumberOrNull(26) == 1;
 
         // An account with only app passwords has a salt but no keys.
-        var keys = row.IsNull(7) || directoryKey is not null ? null
-            : new ScramKeys(Bytes(row, 5), (int)row.Number(6), Bytes(row, 7), Bytes(row, 8));
+        var credentials = new CredentialReader(row, secrets);
+        var keys = directoryKey is null ? credentials.Keys(5) : null;
         return new AccountRecord(
             new AccountId(row.Number(0)),
             new TenantId(row.Number(1)),
@@ -171,9 +177,10 @@ internal static class DirectoryReads
             IsContained = isContained,
             Move = (MoveState)(row.NumberOrNull(21) ?? 0),
             SwitchedOff = (UserSwitches)row.Number(20) | (isContained ? UserSwitches.Services : UserSwitches.None),
-            ForeignHash = row.IsNull(11) || directoryKey is not null ? null : row.Text(11),
-            AppPasswords = row.IsNull(12)
-                ? [] : SavedAppPasswords.Read(row.Text(12), Bytes(row, 5), (int)row.Number(6)),
+            ForeignHash = directoryKey is null ? credentials.Text(CredentialColumn.ImportedHash, 11) : null,
+            AppPasswords = credentials.Text(CredentialColumn.AppPasswords, 12) is { } devices
+                ? SavedAppPasswords.Read(devices, Bytes(row, 5), (int)row.Number(6)) : [],
+            PasswordProblem = credentials.Problem,
         };
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -14,6 +15,11 @@ internal sealed class DirectorySession(ISqlSession session, Dictionary<string, (
 
     private readonly HashSet<string> _names = [];
     private bool _limits;
+
+    public SecretProtector Secrets => session.Secrets;
+
+    /// <summary>Null until the change first writes a credential.</summary>
+    public CredentialWriter? Credentials { get; set; }
 
     /// <param name="ids">The reserved ranges by their kind in id_block.</param>
     public static Func<ISqlSession, ValueTask<NoticedChange<T>>> Wrap<T>(

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -96,7 +97,8 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                 var found when !SavedAppPasswords.Fits(found, keys) => DirectoryChange.Conflict,
                 var found => await session.ChangeRowAsync(
                     SetKeys + ", must_change_password = 0, credential_version = credential_version + 1 WHERE id = $5",
-                    [.. Values(keys), found.Id.Value]).ConfigureAwait(false),
+                    [.. await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false), found.Id.Value])
+                    .ConfigureAwait(false),
             },
             cancellationToken);
 
@@ -104,9 +106,23 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         AccountRecord account, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
-            session => session.ChangeRowAsync(
-                SetKeys + " WHERE id = $5 AND credential_version = $6",
-                [.. Values(keys), account.Id.Value, account.CredentialVersion]),
+            async session =>
+            {
+                // Another node may have stored a higher count meanwhile.
+                if (await session.FindAccountAsync(account.Id).ConfigureAwait(false) is not { } current
+                    || current.CredentialVersion != account.CredentialVersion
+                    || current.Keys?.Iterations > keys.Iterations)
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
+                await SessionStamps.RenewAsync(session, account.Id.Value, SessionStamps.Of(current), keys)
+                    .ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    SetKeys + " WHERE id = $5 AND credential_version = $6",
+                    [.. values, account.Id.Value, account.CredentialVersion]).ConfigureAwait(false);
+            },
             cancellationToken);
 
     public Task<DirectoryChange> SetSuspendedAsync(
@@ -174,9 +190,6 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     }
 
     private void RaiseChanged(string name) => _changed?.Invoke(ChangeTopic.IsTopic(name) ? "" : name);
-
-    private static object[] Values(ScramKeys keys) =>
-        [keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray()];
 
     private static bool IsSameAddress(string address, string localPart, string domain)
     {

@@ -3,14 +3,15 @@ using System.Runtime.CompilerServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
 /// <param name="IsSuspended">The user's own state, whatever that of the tenant is.</param>
 /// <param name="StorageOctets">The mailbox's own quota: null if it is inherited, and -1 for none.</param>
 internal sealed record ExportedUser(
-    MailboxId Mailbox, string LocalPart, bool IsSuspended, long? StorageOctets, ScramKeys? Keys, string? ForeignHash,
-    string? Name);
+    MailboxId Mailbox, string LocalPart, bool IsSuspended, long? StorageOctets,
+    (ScramKeys? Keys, string? Hash, string? Problem) Password, string? Name);
 
 /// <summary>The reads that only an export needs.</summary>
 internal sealed class ExportStore(ISqlEngine engine)
@@ -73,10 +74,13 @@ internal sealed class ExportStore(ISqlEngine engine)
             static row => (row.Number(0), row.Text(1)), mailbox.Value),
         cancellationToken).ConfigureAwait(false)).ToDictionary();
 
-    private static ExportedUser Read(ISqlRow row) => new(
+    private (ScramKeys? Keys, string? Hash, string? Problem) ReadPassword(ISqlRow row)
+    {
+        var credentials = new CredentialReader(row, engine.Secrets);
+        return (credentials.Keys(4), credentials.Text(CredentialColumn.ImportedHash, 8), credentials.Problem);
+    }
+
+    private ExportedUser Read(ISqlRow row) => new(
         new(row.Number(0)), row.Text(1), row.Number(2) != 0, row.NumberOrNull(3),
-        row.IsNull(6)
-            ? null
-            : new ScramKeys([.. row.Octets(4)], (int)row.Number(5), [.. row.Octets(6)], [.. row.Octets(7)]),
-        row.IsNull(8) ? null : row.Text(8), row.IsNull(9) ? null : row.Text(9));
+        ReadPassword(row), row.IsNull(9) ? null : row.Text(9));
 }

@@ -1,10 +1,14 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Reads from the running store or from a backup.</summary>
 internal interface ISqlReader
 {
+    /// <inheritdoc cref="ISqlSession.Secrets"/>
+    SecretProtector Secrets => SecretProtector.None;
+
     /// <exception cref="StoreUnavailableException">The database cannot be read.</exception>
     ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -30,6 +31,9 @@ internal readonly record struct SqlColumn(string Name, Array Values);
 /// </remarks>
 internal interface ISqlSession
 {
+    /// <summary>Has the key for sealed credentials. A session that wraps another must pass it on.</summary>
+    SecretProtector Secrets => SecretProtector.None;
+
     /// <returns>The number of rows that were changed.</returns>
     ValueTask<int> RunAsync(string sql, params object?[] values);
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -36,7 +37,11 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
         AccountRecord account, string hash, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
-            session => session.ChangeRowAsync(SetForeignHash, hash, account.Id.Value), cancellationToken);
+            async session => await session.ChangeRowAsync(
+                SetForeignHash,
+                await CredentialWriter.TextAsync(session, CredentialColumn.ImportedHash, hash).ConfigureAwait(false),
+                account.Id.Value).ConfigureAwait(false),
+            cancellationToken);
 
     public Task<DirectoryChange> AddAppPasswordAsync(
         AccountRecord account, AppPassword password, CancellationToken cancellationToken) =>
@@ -52,7 +57,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
 
                 var change = SavedAppPasswords.Add(current, password, out var all);
                 return change != DirectoryChange.Done ? change : await session.ChangeRowAsync(
-                    AddAppPassword, SavedAppPasswords.Write(all), password.Keys.Salt.ToArray(),
+                    AddAppPassword, await TextAsync(session, all).ConfigureAwait(false), password.Keys.Salt.ToArray(),
                     password.Keys.Iterations, account.Id.Value).ConfigureAwait(false);
             },
             cancellationToken);
@@ -70,20 +75,23 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
 
                 var change = SavedAppPasswords.Remove(current, name, out var left);
                 return change != DirectoryChange.Done ? change : await session.ChangeRowAsync(
-                    RemoveAppPassword, SavedAppPasswords.Write(left), account.Id.Value).ConfigureAwait(false);
+                    RemoveAppPassword, await TextAsync(session, left).ConfigureAwait(false), account.Id.Value)
+                    .ConfigureAwait(false);
             },
             cancellationToken);
 
     // Logins are frequent, so this locks only the account's row and holds no connection to wait for it.
-    // The next login notes a use that has failed.
+    // The next login notes a use that has failed. The value stays sealed or plain, as it was.
     public Task NoteAppPasswordUseAsync(
         AccountId account, int number, DateTimeOffset now, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>
                 await session.FindAsync(
                     "SELECT app_passwords FROM account WHERE id = $1 AND app_passwords IS NOT NULL FOR UPDATE NOWAIT",
-                    static row => row.Text(0), account.Value).ConfigureAwait(false) is { } json
-                && SavedAppPasswords.WithUse(json, number, now) is { } noted
+                    static row => row.Text(0), account.Value).ConfigureAwait(false) is { } stored
+                && CredentialColumn.AppPasswords.Open(session.Secrets.Key, stored) is { } json
+                && new CredentialWriter(CredentialColumn.IsSealed(stored) ? session.Secrets.Key : null)
+                    .Text(CredentialColumn.AppPasswords, SavedAppPasswords.WithUse(json, number, now)) is { } noted
                 && await session.RunAsync("UPDATE account SET app_passwords = $1 WHERE id = $2", noted, account.Value)
                     .ConfigureAwait(false) > 0,
             cancellationToken);
@@ -96,12 +104,17 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
                     UserImport.DomainsOf(import), import.Users.Any(static user => user.StorageOctets is not null)),
                 cancellationToken);
 
+    private static ValueTask<string?> TextAsync(ISqlSession session, ImmutableArray<AppPassword> passwords) =>
+        CredentialWriter.TextAsync(session, CredentialColumn.AppPasswords, SavedAppPasswords.Write(passwords));
+
     /// <summary>
     /// Locks the account against <see cref="NoteAppPasswordUseAsync"/> and reads it again. Returns null if it was
     /// removed, even if another account has its name now.
     /// </summary>
     private static async ValueTask<AccountRecord?> LockAsync(ISqlSession session, AccountRecord known)
     {
+        // This fails on a node without the key, which would otherwise find no app password to revoke.
+        _ = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
         _ = await session.NumberAsync("SELECT id FROM account WHERE id = $1 FOR UPDATE", known.Id.Value)
             .ConfigureAwait(false);
         var found = await session.FindAccountAsync(known.LocalPart, known.DomainName).ConfigureAwait(false);

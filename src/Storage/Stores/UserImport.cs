@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Storage.Stores;
@@ -162,9 +163,11 @@ internal static class UserImport
         var users = domain.NewUsers.ToLookup(user => domain.Users.ContainsKey(Folded.LocalPart(user.LocalPart)));
         foreach (var user in users[true])
         {
+            var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
             _ = await session.RunAsync(
-                SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, user.Keys?.StoredKey.ToArray(),
-                user.Keys?.ServerKey.ToArray(), user.ForeignHash, user.Suspended, record.Id.Value,
+                SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, credentials.StoredKey(user.Keys),
+                credentials.ServerKey(user.Keys), credentials.ImportedHash(user.ForeignHash),
+                user.Suspended, record.Id.Value,
                 ImportPlan.Postmaster, user.StorageOctets, user.DisplayName, Folded.Person(user.DisplayName),
                 user.MustChangePassword ? 1 : 0).ConfigureAwait(false);
         }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -13,8 +14,11 @@ internal sealed class UserStore(ISqlEngine engine)
 
     /// <returns>False if the user's tenant or credentials have changed since the user was read.</returns>
     public static async ValueTask<bool> TrySetKeysAsync(
-        ISqlSession session, AccountRecord user, ScramKeys keys, bool mustChange) =>
-        await session.RunAsync(SetKeys, Values(user, keys, mustChange)).ConfigureAwait(false) > 0;
+        ISqlSession session, AccountRecord user, ScramKeys keys, bool mustChange)
+    {
+        var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
+        return await session.RunAsync(SetKeys, Values(credentials, user, keys, mustChange)).ConfigureAwait(false) > 0;
+    }
 
     /// <param name="written">Is called before the commit, for each user whose password was set.</param>
     public Task SetKeysAsync(
@@ -25,8 +29,10 @@ internal sealed class UserStore(ISqlEngine engine)
             ChangeNotice.Of(passwords.Select(static one => one.User.DomainName)),
             async session =>
             {
+                var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
                 var changed = await session.RunEachAsync(
-                    SetKeys, passwords.Select(one => Values(one.User, one.Keys, mustChange))).ConfigureAwait(false);
+                    SetKeys, passwords.Select(one => Values(credentials, one.User, one.Keys, mustChange)))
+                    .ConfigureAwait(false);
                 foreach (var (user, _) in passwords.Where((_, index) => changed[index] > 0))
                 {
                     written(user);
@@ -58,9 +64,8 @@ internal sealed class UserStore(ISqlEngine engine)
             },
             cancellationToken);
 
-    private static object?[] Values(AccountRecord user, ScramKeys keys, bool mustChange) =>
+    private static object?[] Values(CredentialWriter writer, AccountRecord user, ScramKeys keys, bool mustChange) =>
     [
-        keys.Salt.ToArray(), keys.Iterations, keys.StoredKey.ToArray(), keys.ServerKey.ToArray(), mustChange ? 1 : 0,
-        user.Id.Value, user.Tenant.Value, user.CredentialVersion,
+        .. writer.Values(keys), mustChange ? 1 : 0, user.Id.Value, user.Tenant.Value, user.CredentialVersion,
     ];
 }

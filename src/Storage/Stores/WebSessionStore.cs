@@ -28,10 +28,11 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
     public ValueTask<WebSession?> FindAsync(byte[] hash, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(
-                "SELECT login, stamp, second_step, created, seen, provider_subject FROM web_session WHERE hash = $1",
+                "SELECT login, stamp, second_step, created, seen, provider_subject, sealed_stamp "
+                + "FROM web_session WHERE hash = $1",
                 row => new WebSession(
-                    hash, row.Number(0), row.Number(1), row.Number(2) != 0, row.Time(3), row.Time(4),
-                    row.TextOrNull(5)),
+                    hash, row.Number(0), SessionStamps.Read(row, 1, 6, secrets), row.Number(2) != 0, row.Time(3),
+                    row.Time(4), row.TextOrNull(5)),
                 hash),
             cancellationToken);
 
@@ -42,15 +43,16 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
         engine.WriteAsync(
             async session =>
             {
+                var stamp = (await CredentialWriter.OpenAsync(session).ConfigureAwait(false)).Stamp(added.Stamp);
                 _ = await session.RunAsync(RemoveIdle, idleBefore.ToUnixTimeMilliseconds()).ConfigureAwait(false);
                 _ = await session.RunAsync(Remove, replaced ?? added.Hash).ConfigureAwait(false);
                 _ = await session.RunAsync(RemoveOldest, added.Login, SessionsPerLoginMax - 1L).ConfigureAwait(false);
                 return await session.RunAsync(
-                    "INSERT INTO web_session (hash, login, stamp, second_step, created, seen, provider_subject) "
-                    + "VALUES ($1, $2, $3, $4, $5, $6, $7)",
-                    added.Hash, added.Login, added.Stamp, added.HasPassedSecondStep ? 1L : 0L,
-                    added.Created.ToUnixTimeMilliseconds(), added.Seen.ToUnixTimeMilliseconds(), added.ProviderSubject)
-                    .ConfigureAwait(false);
+                    "INSERT INTO web_session (hash, login, stamp, second_step, created, seen, provider_subject, "
+                    + "sealed_stamp) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+                    added.Hash, added.Login, stamp.Plain, added.HasPassedSecondStep ? 1L : 0L,
+                    added.Created.ToUnixTimeMilliseconds(), added.Seen.ToUnixTimeMilliseconds(), added.ProviderSubject,
+                    stamp.Sealed).ConfigureAwait(false);
             },
             cancellationToken);
 

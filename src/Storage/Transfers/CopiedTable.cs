@@ -57,6 +57,9 @@ internal sealed class CopiedTable(string feature, DeclaredTable table)
             _ => text.Any(each => each == '\0' || (column.Max <= LineLengthMax && char.IsControl(each)))
                 ? null : text.Length,
         };
-        return size >= column.Min && size <= column.Max;
+
+        // An import of a stolen sealed value would make the next export open it.
+        return size >= column.Min && size <= column.Max
+            && (column.Credential is null || column.Credential.OpenSaved(null, text) is not null);
     }
 }

@@ -15,7 +15,17 @@ internal sealed class SavedSettings : Dictionary<string, List<SavedRow>>
     public void WithholdSecrets(OwnerKind owner) => Replace(owner, static column => column.IsSecret, (_, _) => null);
 
     /// <summary>Decrypts the values that the store has encrypted. Those that it cannot decrypt are withheld.</summary>
-    public void Decrypt(OwnerKind owner, SecretProtector secrets) => Replace(
+    public void Decrypt(OwnerKind owner, SecretProtector secrets)
+    {
+        OpenCredentials(owner, secrets);
+        DecryptSecrets(owner, secrets);
+    }
+
+    public void OpenCredentials(OwnerKind owner, SecretProtector secrets) => Replace(
+        owner, static column => column.Credential is not null,
+        (column, text) => column.Credential!.OpenSaved(secrets.Key, text));
+
+    private void DecryptSecrets(OwnerKind owner, SecretProtector secrets) => Replace(
         owner, static column => column.Encryption is not null,
         (column, text) =>
         {

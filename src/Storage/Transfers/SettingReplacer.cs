@@ -113,7 +113,7 @@ internal sealed class SettingReplacer(ISqlSession session, SettingsOwner owner, 
             if ((values.GetValueOrDefault(name) ?? (column.Default is { } preset ? Invariant($"{preset}") : null))
                 is { } text)
             {
-                parameters.Add(options.ValueOf(column, text));
+                parameters.Add(await options.ValueOfAsync(session, column, text).ConfigureAwait(false));
                 value = Invariant($"${parameters.Count}");
             }
 

@@ -2,10 +2,14 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Transfers;
 
-/// <summary>Reads the declared rows of an owner from the store or a backup. Secrets come as they are stored.</summary>
+/// <summary>
+/// Reads the declared rows of an owner from the store or a backup. Credentials are opened if the session has their key,
+/// so that they can be compared. Other secrets come as they are stored.
+/// </summary>
 internal static class SettingsReader
 {
     /// <param name="schema">The columns of a backup, or null for the running store.</param>
@@ -49,22 +53,23 @@ internal static class SettingsReader
             : column.IsBoolean ? $"CAST({column.Name} AS integer)" : column.NameOfId ?? column.Name);
         return session.ListAsync(
             $"SELECT {string.Join(", ", expressions.DefaultIfEmpty("1"))} FROM {name} WHERE {where} ORDER BY 1",
-            row => Read(copied.Columns, row), values);
+            row => Read(copied.Columns, row, session.Secrets.Key), values);
     }
 
-    private static SavedRow Read(DeclaredColumn[] columns, ISqlRow row)
+    private static SavedRow Read(DeclaredColumn[] columns, ISqlRow row, DataKey? key)
     {
         var saved = new SavedRow();
         foreach (var (index, column) in columns.Index())
         {
             if (!row.IsNull(index) && (column.Default is null || row.Number(index) != column.Default))
             {
-                saved[column.Name] = column.Type switch
+                var text = column.Type switch
                 {
                     ColumnType.Number => row.Number(index).ToString(CultureInfo.InvariantCulture),
                     ColumnType.Bytes => Convert.ToBase64String(row.Octets(index)),
                     _ => row.Text(index),
                 };
+                saved[column.Name] = column.Credential?.OpenSaved(key, text) ?? text;
             }
         }
 

@@ -17,7 +17,20 @@ internal sealed record WriteOptions(
     /// <summary>The tenant has domains that are not in the export.</summary>
     public bool HasOtherDomains { get; init; }
 
-    /// <summary>Returns a saved value as the store takes it.</summary>
+    /// <summary>Returns a saved value as the session must store it.</summary>
+    public async ValueTask<object?> ValueOfAsync(ISqlSession session, DeclaredColumn column, string text)
+    {
+        if (column.Credential is not { } credential)
+        {
+            return ValueOf(column, text);
+        }
+
+        var writer = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
+        return credential.IsText
+            ? writer.Text(credential, text) : writer.Bytes(credential, Convert.FromBase64String(text));
+    }
+
+    /// <summary>Returns a saved value other than a credential as the store takes it.</summary>
     public object ValueOf(DeclaredColumn column, string text) => column switch
     {
         { IsBoolean: true } => text != "0",
@@ -179,7 +192,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             {
                 values[column.Name] = column.IdOfName is { } query
                     ? await session.NumberAsync(query, owner.Id, text).ConfigureAwait(false)
-                    : options.ValueOf(column, text);
+                    : await options.ValueOfAsync(session, column, text).ConfigureAwait(false);
             }
         }
 
@@ -235,9 +248,13 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
         {
             var sets = missing.Select((column, index) => $"{column.Name} = "
                 + (column.IsCounter ? $"{column.Name} + " : "") + Invariant($"${keys.Length + index + 1}"));
-            _ = await session.RunAsync(
-                $"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}",
-                [.. keys, .. missing.Select(column => options.ValueOf(column, row[column.Name]))])
+            List<object?> values = [.. keys];
+            foreach (var column in missing)
+            {
+                values.Add(await options.ValueOfAsync(session, column, row[column.Name]).ConfigureAwait(false));
+            }
+
+            _ = await session.RunAsync($"UPDATE {table.Name} SET {string.Join(", ", sets)} WHERE {where}", [.. values])
                 .ConfigureAwait(false);
         }
 

@@ -61,6 +61,12 @@ internal sealed class ConsoleSessions(
         var login = stored is not null && now - stored.Seen < settings.IdleTimeout
             && now - stored.Created < settings.SessionLifetime
             ? await authenticator.FindAsync(stored.Login, http.RequestAborted) : null;
+        if (login is not null && login.Stamp != stored!.Stamp)
+        {
+            // Between the two reads, another login may have hashed the same password again and renewed the stamp.
+            stored = await store.FindAsync(stored.Hash, http.RequestAborted) ?? stored;
+        }
+
         if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject))
         {
             await EndAsync(visit, stored);

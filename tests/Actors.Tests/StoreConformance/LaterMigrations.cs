@@ -67,7 +67,7 @@ internal static class LaterMigrations
         + "DROP FUNCTION rename_shares, delete_shares, delete_group, delete_group_address CASCADE; "
         + "DROP FUNCTION rename_collection_shares, delete_collection_shares CASCADE; "
         + "DROP FUNCTION restart_tenant_book, log_tenant_book, add_tenant_book_change CASCADE; "
-        + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails CASCADE; ";
+        + "DROP FUNCTION end_web_sessions, refuse_node_without_body_tails, refuse_node_without_sealing CASCADE; ";
 
     private const string UndoJobs =
         "DROP TABLE job; DROP INDEX spool_local_next; DROP INDEX spool_local_queued; DROP INDEX spool_remote_next; "

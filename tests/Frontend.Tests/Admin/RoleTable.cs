@@ -199,6 +199,9 @@ internal static class RoleTable
         new("GET tokens/{name}", Who.ReadAccess) { Before = [AddToken] },
         new("DELETE tokens/{name}", Who.ChangeTenant, "token.revoke") { Before = [AddToken] },
         new("GET audit", Who.ReadMailbox),
+        new("GET password-sealing", Who.ReadHost),
+        new("POST password-sealing", Who.Host) { Status = 409 },
+        new("DELETE password-sealing", Who.Host),
         new("GET password-rule", Who.ReadMailbox),
         new("PUT password-rule", Who.Host, "password-rule.set", """{"minLength":8}"""),
         new("DELETE password-rule", Who.Host, "password-rule.remove")

@@ -29,7 +29,8 @@ public sealed class TwoClusters : IAsyncLifetime, ICollectionFixture<TwoClusters
         await Postgres.DisposeAsync();
     }
 
-    private sealed class Named(bool isCluster, string name) : ManagedNode(isCluster, hasMasterKey: !isCluster)
+    private sealed class Named(bool isCluster, string name)
+        : ManagedNode(isCluster, hasMasterKey: !isCluster, isSealed: !isCluster)
     {
         protected override void Configure(Dictionary<string, string> settings) =>
             (settings["Node:Name"], settings["Outbound:Enabled"], settings["Outbound:AllowedNetworks:0"]) =

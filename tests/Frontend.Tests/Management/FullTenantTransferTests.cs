@@ -341,8 +341,11 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     public async Task A_restore_names_the_secrets_that_another_store_has_encrypted()
     {
         var d = (await FullTenant.AddAsync(sqlite)).Name;
+        await sqlite.OkAsync("passwords unseal");
+        var backup = await sqlite.BackUpAsync();
+        await sqlite.OkAsync("passwords seal");
 
-        var output = await postgres.OkAsync($"tenant restore-backup {d}", await sqlite.BackUpAsync());
+        var output = await postgres.OkAsync($"tenant restore-backup {d}", backup);
 
         Assert.All(
             ["DKIM keys", "LDAP directory (bind_password)", $"second factors of ann@{d}"],

@@ -23,10 +23,10 @@ public sealed class SqliteNode() : ManagedNode(isCluster: false), ICollectionFix
 [CollectionDefinition(nameof(PostgresNode))]
 public sealed class PostgresNode() : ManagedNode(isCluster: true), ICollectionFixture<PostgresNode>;
 
-public sealed class EncryptedNode() : ManagedNode(isCluster: false, hasMasterKey: true);
+public sealed class EncryptedNode() : ManagedNode(isCluster: false, hasMasterKey: true, isSealed: true);
 
 /// <summary>A node with IMAP and a configured backup, on either engine. Each test uses a tenant of its own.</summary>
-public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : IAsyncLifetime
+public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, bool isSealed = false) : IAsyncLifetime
 {
     public const string Password = "correct horse";
     public const string BackupName = "nightly";
@@ -57,6 +57,10 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false) : I
         }
 
         Running = await StartAsync("a");
+        if (isSealed)
+        {
+            await OkAsync("passwords seal");
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
@@ -6,6 +7,7 @@ using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Setup;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Secrets;
@@ -50,7 +52,41 @@ public sealed class MasterKeyTests : IAsyncLifetime
         Assert.Contains("DKIM keys\t1\t0\t0\n", (await RunAsync("status")).Output, StringComparison.Ordinal);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(_host.MasterKeyFile));
         Assert.Equal(1, (await CommandRun.AsPersonAsync(null, "master-key", "create", _host.MasterKeyFile)).Code);
+        Assert.Contains("passwords are not sealed", (await FindingsAsync())[^1].Message, StringComparison.Ordinal);
+        await SealAsync();
         Assert.Equal(FindingStatus.Ok, (await DoctorAsync()).Status);
+    }
+
+    [Fact]
+    public async Task Sealed_passwords_survive_a_rotation_and_are_discarded_only_with_a_further_option()
+    {
+        await EncryptAsync();
+        await SealAsync();
+        Assert.Equal(0, (await RunAsync("rotate")).Code);
+        Assert.Contains("passwords\t2\t0\t0\n", (await RunAsync("status")).Output, StringComparison.Ordinal);
+        Assert.True(ScramSha256.Matches((await FindAnnAsync()).Keys!, "secret"));
+        File.Delete(_host.MasterKeyFile);
+
+        Assert.Contains("--lose-passwords", (await RunAsync("discard", "--yes")).Error, StringComparison.Ordinal);
+        Assert.Contains("passwords\t0\t0\t2\n", (await RunAsync("status")).Output, StringComparison.Ordinal);
+        Assert.Equal(0, (await RunAsync("discard", "--yes", "--lose-passwords")).Code);
+
+        Assert.False((await FindAnnAsync()).HasPassword);
+        Assert.Contains("passwords\t0\t1\t0\n", (await RunAsync("status")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_without_the_key_finds_sealed_users_but_stores_no_password()
+    {
+        await EncryptAsync();
+        await SealAsync();
+        File.Delete(_host.MasterKeyFile);
+
+        Assert.Equal(SecretProtector.NoKey, (await FindAnnAsync()).PasswordProblem);
+        await using var store = await _host.OpenStoreAsync();
+        var refusal = await Assert.ThrowsAsync<StoreUnavailableException>(
+            () => store.Directory.SetKeysAsync("ann", Domain, PasswordHasher.Hash("new", 4096), Cancelled));
+        Assert.Equal((SecretProtector.NoKey, SecretProtector.NoKey), (refusal.Message, store.Secrets.Problem));
     }
 
     [Fact]
@@ -158,6 +194,23 @@ public sealed class MasterKeyTests : IAsyncLifetime
         Assert.Contains("Keep a copy of the master key", run.Output, StringComparison.Ordinal);
         var status = await CommandRun.AsPersonAsync(null, "master-key", "status", "--config", host.Config);
         Assert.Contains("DKIM keys\t2\t0\t0\n", status.Output, StringComparison.Ordinal);
+        Assert.Contains("passwords\t1\t0\t0\n", status.Output, StringComparison.Ordinal);
+        Assert.Contains("all passwords are lost", run.Output, StringComparison.Ordinal);
+    }
+
+    private async Task SealAsync()
+    {
+        await using var store = await _host.OpenStoreAsync();
+        var keys = PasswordHasher.Hash("secret", 4096);
+        await store.Directory.AddAccountsAsync(Domain, [("ann", keys)], Cancelled);
+        await new AdministratorStore(store.Engine).AddAsync(new(1, "root", null, 4, keys, default), Cancelled);
+        await PasswordSealing.SealNowAsync(store);
+    }
+
+    private async Task<AccountRecord> FindAnnAsync()
+    {
+        await using var store = await _host.OpenStoreAsync();
+        return (await store.Directory.FindAccountAsync("ann", Domain, Cancelled))!;
     }
 
     private void Configure(string? keyFile) => File.WriteAllText(_host.Config, $$"""
@@ -191,12 +244,14 @@ public sealed class MasterKeyTests : IAsyncLifetime
             Cancelled));
     }
 
-    private async Task<Finding> DoctorAsync()
+    private async Task<Finding> DoctorAsync() => Assert.Single(await FindingsAsync());
+
+    private async Task<List<Finding>> FindingsAsync()
     {
         await using var store = SqliteInspection.Open(_host.DataDirectory);
         var options = ConfigurationLoader.Load(_host.Config).Options;
-        return Assert.Single(await new MasterKeyCheck(new(options, new(_host.Config), null, TimeProvider.System))
-            .RunAsync(store, Cancelled));
+        return await new MasterKeyCheck(new(options, new(_host.Config), null, TimeProvider.System))
+            .RunAsync(store, Cancelled);
     }
 
     private bool FilesContainSecret() => Directory.GetFiles(_host.DataDirectory, "mailcluster.db*").Any(

@@ -8,6 +8,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Learning;
 using MailCluster.Testing;
@@ -40,6 +41,7 @@ public sealed class DoctorTests : IAsyncLifetime
         Set("Store:MasterKeyFile", _host.MasterKeyFile);
         await using (var store = await _host.OpenStoreAsync())
         {
+            await PasswordSealing.SealNowAsync(store);
             await store.Directory.AddDomainAsync("example.org", "example.org", Cancelled);
             await store.SigningKeys.AddAsync(key with { IsActive = true }, Cancelled);
         }

@@ -91,6 +91,12 @@ internal sealed class NodeSettings
     public string WriteConfiguration()
     {
         JsonObject file = new() { ["MailCluster"] = Root.DeepClone() };
+        if (Program == Programs.MailCluster)
+        {
+            // The default costs a tenth of a second for each administrator's login. Older releases lack the key.
+            (file["MailCluster"]!["Accounts"] ??= new JsonObject())["AdministratorIterations"] ??= 4096;
+        }
+
         return Workplace.Write("mailcluster.json", file.ToJsonString(Indented));
     }
 }

@@ -33,6 +33,10 @@ public sealed class ForeignHash
     /// <summary>True for Argon2, which needs up to 256 MiB per check.</summary>
     public bool NeedsMuchMemory { get; init; }
 
+    /// <summary>True for the schemes whose usual cost exceeds that of SCRAM's 4,096 iterations.</summary>
+    internal bool IsSlow =>
+        Scheme is "ARGON2ID" or "ARGON2I" or "BLF-CRYPT" or "SHA512-CRYPT" or "SHA256-CRYPT" or "PBKDF2";
+
     /// <summary>Verifies a password. This takes between milliseconds and seconds of CPU time.</summary>
     public bool Matches(string password)
     {

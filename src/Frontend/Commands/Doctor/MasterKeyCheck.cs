@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage;
 using MailCluster.Storage.Inspection;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 
@@ -29,28 +30,52 @@ internal sealed class MasterKeyCheck(DoctorContext context)
                 return
                 [
                     Finding.Warning(
-                        Setting, "There is no master key, so DKIM keys and other secrets are stored unencrypted.",
+                        Setting,
+                        "There is no master key, so DKIM keys and other secrets are stored unencrypted, and passwords "
+                        + "are not sealed.",
                         $"Run \"mailcluster master-key create FILE\", name the file in {Setting} on every node, and "
-                        + "restart the nodes."),
+                        + $"restart the nodes. Then run: {context.Hints.Command("passwords seal")}"),
                 ];
             }
 
             IReadOnlyList<SecretCount> counts = [];
+            List<Finding> passwords = [];
             if (key is not null)
             {
                 store!.Secrets.Use(key, encrypts: false);
                 counts = await store.ReadAsync(session => SecretRows.CountAsync(session, key), cancellationToken);
+                passwords = await store.ReadAsync(session => CheckPasswordsAsync(session, key), cancellationToken);
             }
 
             return [await CheckFileAsync(file!) ?? (store is null
                 ? Finding.Ok(file!, $"The file contains the master key {master.Id}.")
-                : Judge(file!, master, state, counts))];
+                : Judge(file!, master, state, counts)), .. passwords];
         }
         catch (Exception e) when (e is StoreOpenException or StoreUnavailableException)
         {
             CanReadSecrets = false;
             return [Finding.Error(file ?? Setting, e.Message, "Correct this, or the node will not start.")];
         }
+    }
+
+    private async ValueTask<List<Finding>> CheckPasswordsAsync(ISqlSession session, DataKey key)
+    {
+        var state = (await SealProgress.ReadAsync(session)).State;
+        var count = await CredentialTable.CountAsync(session, key);
+        if (count.Unreadable > 0)
+        {
+            var fix = $"Delete them: {context.Hints.Command("master-key discard --lose-passwords")}";
+            return [Finding.Error("passwords", "Some passwords were sealed by another store and cannot be read.", fix)];
+        }
+
+        return state == SealState.Sealed && count.Plain == 0 ? [] :
+        [
+            Finding.Warning(
+                "passwords",
+                $"{(count.Sealed > 0 ? "Some" : "The")} passwords are not sealed, so a copy of the database or a "
+                + "backup allows guessing them.",
+                $"Keep a copy of the master key, and run: {context.Hints.Command("passwords seal")}"),
+        ];
     }
 
     private async Task<Finding?> CheckFileAsync(string file) =>

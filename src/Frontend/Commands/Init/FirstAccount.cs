@@ -98,6 +98,11 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
 
         var encryption = new StoreEncryption(store.Engine, store.Secrets, null, time, NullLogger.Instance);
         await encryption.OpenAsync(file, CancellationToken.None);
+        if (file is not null)
+        {
+            await PasswordSealing.SealNowAsync(store);
+        }
+
         if (file is not null && owner is not null && !await owner.CanReadAsync(file)
             && !await owner.TakeOwnershipAsync([file]))
         {

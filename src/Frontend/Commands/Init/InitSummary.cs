@@ -50,6 +50,7 @@ internal static class InitSummary
             yield return $"  Master key      {key}";
             yield return "";
             yield return MasterKeyFiles.KeepACopy;
+            yield return "Passwords are sealed under this key too. If the key is lost, all passwords are lost with it.";
         }
     }
 

@@ -106,11 +106,17 @@ internal sealed class MasterKeyCommand(Terminal terminal, TimeProvider time)
         {
             Description = "Also gives up the messages that are encrypted under the lost key",
         };
+        var losePasswords = new Option<bool>("--lose-passwords")
+        {
+            Description = "Also gives up the passwords that are sealed under the lost key",
+        };
         var command = OnStore(
             "discard", "Deletes the secrets that cannot be decrypted, so that nodes start again after the key was lost",
-            (keys, arguments, stop) => keys.DiscardAsync(arguments.GetValue(yes), arguments.GetValue(loseMail), stop));
+            (keys, arguments, stop) => keys.DiscardAsync(
+                arguments.GetValue(yes), arguments.GetValue(loseMail), arguments.GetValue(losePasswords), stop));
         command.Add(yes);
         command.Add(loseMail);
+        command.Add(losePasswords);
         return command;
     }
 

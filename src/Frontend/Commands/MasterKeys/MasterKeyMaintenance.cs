@@ -18,7 +18,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
 
     public async Task ShowAsync(CancellationToken cancellationToken)
     {
-        var (state, _, counts) = await ReadAsync(cancellationToken);
+        var (state, _, counts, passwords) = await ReadAsync(cancellationToken);
         terminal.Line(state.Copies.IsEmpty ? "The store has no master key, so its secrets are not encrypted."
             : state.IsActive ? $"The store's secrets are encrypted with the master key {state.MasterKeyIds}."
             : $"The store's secrets will be encrypted once all nodes have the master key {state.MasterKeyIds}.");
@@ -29,6 +29,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
                 {
                     count.Column.Description, Number(count.Encrypted), Number(count.Plain), Number(count.Unreadable),
                 }),
+                ["passwords", Number(passwords.Sealed), Number(passwords.Plain), Number(passwords.Unreadable)],
             ],
             "");
         if (StoreEncryption.Check(state, KeyFile).Master is { } master)
@@ -87,11 +88,12 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
         }
     }
 
-    public async Task DiscardAsync(bool isConfirmed, bool losesMail, CancellationToken cancellationToken)
+    public async Task DiscardAsync(
+        bool isConfirmed, bool losesMail, bool losesPasswords, CancellationToken cancellationToken)
     {
-        var (state, key, counts) = await ReadAsync(cancellationToken);
+        var (state, key, counts, passwords) = await ReadAsync(cancellationToken);
         var lost = counts.Where(static count => count.Unreadable > 0).ToList();
-        if (lost.Count == 0 && (key is not null || state.Copies.IsEmpty))
+        if (lost.Count + passwords.Unreadable == 0 && (key is not null || state.Copies.IsEmpty))
         {
             terminal.Line("Every secret in the store can be read, so nothing was discarded.");
             return;
@@ -110,6 +112,18 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             : "Some secrets were encrypted by another store.");
         lost.ForEach(count => terminal.Line(
             $"Unreadable {count.Column.Description}: {Number(count.Unreadable)}. {count.Column.AfterDiscard}"));
+        if (passwords.Unreadable > 0)
+        {
+            terminal.Line(
+                $"Unreadable passwords: {Number(passwords.Unreadable)}. These users and administrators cannot log in "
+                + "until they get new passwords and app passwords. The admin token still works.");
+            if (!losesPasswords)
+            {
+                throw new CommandException(
+                    ExitCode.Refused, "Nothing was changed. If the key cannot be found, add --lose-passwords.");
+            }
+        }
+
         if (!isConfirmed && !(terminal.IsInteractive && terminal.Confirm("Delete these secrets for good?")))
         {
             throw new CommandException(ExitCode.Refused, "Nothing was changed. To delete them, add --yes.");
@@ -119,7 +133,13 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             "discard", "unreadable secrets", session => DiscardAsync(session, key, losesMail), cancellationToken);
         terminal.Line(losesMail && key is null
             ? "The unreadable secrets were discarded. Sealed messages now show a notice that they are lost."
+            : passwords.Unreadable > 0 ? "The unreadable secrets were discarded. Mail was not changed."
             : "The unreadable secrets were discarded. Mail and passwords were not changed.");
+        if (passwords.Unreadable > 0)
+        {
+            terminal.Line("Once the nodes run, use \"mailcluster passwords seal\" again, and set new passwords.");
+        }
+
         terminal.Line(KeyFile is null || File.Exists(KeyFile) ? "You can now start the nodes."
             : $"Before you start the nodes, run: mailcluster master-key create {CommandHints.Quote(KeyFile)}");
     }
@@ -171,8 +191,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             : throw new CommandException(ExitCode.Refused,
                 "The store has no master key yet. Set Store.MasterKeyFile, and start the node once.");
 
-    private async Task<(DataKeyState State, DataKey? Key, IReadOnlyList<SecretCount> Counts)> ReadAsync(
-        CancellationToken cancellationToken)
+    private async Task<Inventory> ReadAsync(CancellationToken cancellationToken)
     {
         await using StoreInspection? store = IsCluster
             ? await PostgresInspection.OpenAsync(
@@ -193,7 +212,9 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
 
         var state = await store.ReadAsync(DataKeyStore.ReadAsync, cancellationToken);
         var key = state.Unwrap(TryReadKey());
-        return (state, key, await store.ReadAsync(session => SecretRows.CountAsync(session, key), cancellationToken));
+        return new(
+            state, key, await store.ReadAsync(session => SecretRows.CountAsync(session, key), cancellationToken),
+            await store.ReadAsync(session => CredentialTable.CountAsync(session, key), cancellationToken));
     }
 
     private MasterKey? TryReadKey()
@@ -207,4 +228,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
             return null;
         }
     }
+
+    private sealed record Inventory(
+        DataKeyState State, DataKey? Key, IReadOnlyList<SecretCount> Counts, PasswordCount Passwords);
 }
