@@ -9,7 +9,7 @@ namespace MailCluster.Cluster;
 internal sealed record NodeIdentity(string Cluster, NodePeer Self, string Name)
 {
     /// <summary>The oldest supported wire version. Version 2 did not use sharded entities.</summary>
-    public int OldestWireVersion { get; init; } = 3;
+    public int OldestWireVersion { get; init; } = 4;
 
     /// <summary>It increases with every change that a peer on the previous version could not read.</summary>
     public int NewestWireVersion { get; init; } = WireFrames.Version;

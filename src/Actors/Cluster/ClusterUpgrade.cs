@@ -9,10 +9,6 @@ internal sealed class ClusterUpgrade(Func<ImmutableArray<NodeRow>> nodes)
 {
     private const int WireVersion = 4;
 
-    /// <summary>True if every node that is not down runs 0.7 or newer. It does no I/O and does not allocate.</summary>
-    public bool IsComplete =>
-        nodes().All(static node => node.WireVersion >= WireVersion || node.State == NodeState.Down);
-
     /// <summary>True if every node that is not down runs 0.8 or newer.</summary>
     public bool IsPast07 => nodes().All(static node => node.WireVersion > WireVersion || node.State == NodeState.Down);
 }

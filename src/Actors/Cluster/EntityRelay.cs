@@ -123,7 +123,7 @@ internal sealed class EntityRelay
 
         bool MayRepeat(AskFailure why) => why == AskFailure.NotHere
             || (why is AskFailure.Interrupted or AskFailure.DeadlinePassed
-                && (isRepeatable || write is { IsKeyChecked: true }
+                && (isRepeatable || write is not null
                     || (message is IResetByMove && HandOffs.MayWait(message, to.Shard, seen))));
 
         TimeSpan TimeLeft() => HandOffs.TimeLeft(message, to.Shard, seen, since, step, ref deadline);

@@ -53,10 +53,7 @@ internal static class DeliveryServices
         .AddSingleton<SendingPolicy>().AddSingleton<SendingMetrics>().AddSingleton<OutboundMetrics>()
         .AddSingleton<Delegations>().AddSingleton<LimitNotices>().AddSingleton<AutoResponder>()
         .AddSingleton<DeliveryAnswers>().AddSingleton(static node => new OutboundTells(node.GetService<EntityRelay>()))
-        .AddSingleton(static node => new ForwardedSenders(node.Get<SenderRewriting>(), node.Get<AccountDirectory>())
-        {
-            Upgrade = node.Get<ClusterUpgrade>(),
-        })
+        .AddSingleton<ForwardedSenders>()
         .AddSingleton(static node => new RecipientRoutes(
             node.Get<AccountDirectory>(), node.Get<ForwardedSenders>(), node.Get<TimeProvider>())
         {

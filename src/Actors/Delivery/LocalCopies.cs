@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -28,17 +27,17 @@ internal readonly record struct DirectMessage(
 /// Gives each local copy its <see cref="DeliveryFields"/>. A body that only one mailbox will ever read gets them
 /// directly. Otherwise each copy gets a short body of its own, which continues in the shared one (decision 62).
 /// </summary>
-internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies, ClusterUpgrade upgrade)
+internal sealed class LocalCopies(MailboxQuotas quotas, IBodyStore bodies)
 {
     private readonly Lock _gate = new();
 
     /// <summary>The latest read for a single row. The other members of a list need the same bytes.</summary>
     private (BodyId Body, Task<ReadOnlyMemory<byte>[]>? Read) _latest;
 
-    /// <summary>Returns the mailbox's address, or null if it is gone or its copies get no fields yet.</summary>
+    /// <summary>Returns the mailbox's address, or null if it is gone.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<string?> FindAddressAsync(MailboxId mailbox) =>
-        upgrade.IsComplete ? (await quotas.FindAsync(mailbox, CancellationToken.None))?.Address : null;
+        (await quotas.FindAsync(mailbox, CancellationToken.None))?.Address;
 
     /// <summary>Returns null if the addresses cannot be read now, so that the message has to be spooled.</summary>
     public async ValueTask<DirectMessage?> PrepareAsync(

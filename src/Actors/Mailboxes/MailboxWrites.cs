@@ -10,7 +10,6 @@ namespace MailCluster.Actors.Mailboxes;
 internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
 {
     private readonly Lock _gate = new();
-    private readonly ClusterUpgrade _upgrade = new(() => relay.Owners.Nodes);
 
     /// <summary>There are as many slots as there were writes at one time.</summary>
     private readonly Stack<int> _freeSlots = [];
@@ -21,22 +20,16 @@ internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
 
     public EntityRelay Relay => relay;
 
-    /// <param name="send">Sends the request. It gets null during a rolling upgrade from 0.6.</param>
     /// <param name="readReceipt">Decodes a reply that the mailbox has stored.</param>
     /// <exception cref="AskFailedException">
     /// After <see cref="AskFailure.NotHere"/> or <see cref="AskFailure.MailboxFull"/> nothing was done. Otherwise the
     /// result is unknown.
     /// </exception>
     public async ValueTask<TReply> RunAsync<TReply>(
-        Func<KeyedWrite?, ValueTask<TReply>> send, Func<TReply, bool> isDone, Func<byte[], TReply> readReceipt)
+        Func<KeyedWrite, ValueTask<TReply>> send, Func<TReply, bool> isDone, Func<byte[], TReply> readReceipt)
         where TReply : class
     {
-        if (!_upgrade.IsComplete)
-        {
-            return await send(null);
-        }
-
-        var write = new KeyedWrite(NextKey(), _upgrade);
+        var write = new KeyedWrite(NextKey());
         try
         {
             TReply? reply = null;
@@ -78,10 +71,7 @@ internal sealed class MailboxWrites(EntityRelay relay, IMailboxStore store)
     {
         try
         {
-            var receipt = await store.SettleAsync(write.Key);
-            return receipt is not null || write.IsKeyChecked
-                ? receipt
-                : throw new AskFailedException(AskFailure.Interrupted);
+            return await store.SettleAsync(write.Key);
         }
         catch (StoreUnavailableException)
         {

@@ -1,6 +1,5 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
@@ -13,8 +12,6 @@ namespace MailCluster.Actors.Outbound;
 /// </summary>
 public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory directory)
 {
-    internal ClusterUpgrade? Upgrade { get; init; }
-
     /// <summary>Rewrites a sender that nobody has proved, also one in a hosted domain (invariant I12).</summary>
     /// <param name="sender">The reverse-path as written in SMTP.</param>
     /// <param name="forwardedBy">The local domain of the alias that forwards the message.</param>
@@ -22,7 +19,7 @@ public sealed class ForwardedSenders(SenderRewriting rewriting, AccountDirectory
         string sender, string forwardedBy, DateTimeOffset now, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return new(rewriting.Rewrite(sender, forwardedBy, now, hashesDomain: Upgrade?.IsComplete ?? true));
+        return new(rewriting.Rewrite(sender, isOurs: false, forwardedBy, now));
     }
 
     /// <inheritdoc cref="OldRows.ClearanceOfAsync"/>

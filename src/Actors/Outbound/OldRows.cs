@@ -8,8 +8,7 @@ namespace MailCluster.Actors.Outbound;
 
 /// <summary>
 /// Supplies the origin of spool rows that version 0.6.0 has written, which stored only the user who submitted them.
-/// Its nodes keep writing such rows during a rolling upgrade. All methods throw
-/// <see cref="StoreUnavailableException"/>.
+/// All methods throw <see cref="StoreUnavailableException"/>.
 /// </summary>
 internal static class OldRows
 {

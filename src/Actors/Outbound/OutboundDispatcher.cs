@@ -315,7 +315,7 @@ internal sealed class OutboundDispatcher(
         var first = rows[0];
         var envelope = first.Envelope;
 
-        // A node of version 0.6.0 that runs the transfer signs for the From domain if it is given a user.
+        // Without a clearance, the From domain signs if the transfer names a user.
         var user = clearance is null or { Signature: SignatureKind.Author } ? envelope.AuthenticatedUser : null;
         return new(
             queue, sender,

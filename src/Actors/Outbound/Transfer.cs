@@ -46,7 +46,7 @@ public sealed record Transfer(
     internal bool IsForwardPool { get; init; }
 
     /// <summary>
-    /// Null for mail that version 0.6.0 has queued or handed over. <see cref="SubmittedBy"/> then decides.
+    /// Null for mail that version 0.6.0 has queued. <see cref="SubmittedBy"/> then decides.
     /// </summary>
     internal SignatureKind? Signature { get; init; }
 

@@ -101,8 +101,5 @@ internal sealed record FilteredMailbox(MailboxId Id, TenantId Tenant, string Add
 
     public SaslIdentity User => new(new(Id.Value), Tenant, Address);
 
-    /// <summary>False while a cluster is being upgraded, when local copies get no delivery fields.</summary>
-    public bool GetsFields { get; init; } = true;
-
-    public string FieldsFor(string recipient) => GetsFields ? DeliveryFields.Of(Address, recipient) : "";
+    public string FieldsFor(string recipient) => DeliveryFields.Of(Address, recipient);
 }

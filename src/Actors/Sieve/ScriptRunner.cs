@@ -1,6 +1,5 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
@@ -26,8 +25,7 @@ internal enum RunEffort
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
 internal sealed class ScriptRunner(
     ScriptCache scripts, ISieveDeliveryStore store, ISieveContent content, FolderTargets folders, MailboxQuotas quotas,
-    AccountDirectory directory, MailboxOwners owners, HeavyWork heavy, SieveHost host, ClusterUpgrade upgrade,
-    TimeProvider time)
+    AccountDirectory directory, MailboxOwners owners, HeavyWork heavy, SieveHost host, TimeProvider time)
 {
     private const long QuickWork = 1_000_000;
 
@@ -55,10 +53,7 @@ internal sealed class ScriptRunner(
         var own = await UnlessStoppedAsync(await scripts.FindActiveAsync(SieveOwner.Of(mailbox), share), tenant);
         return (ofHost ?? ofTenant ?? own) is null ? null : new(
             mailbox, tenant, user.Address,
-            (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()])
-        {
-            GetsFields = upgrade.IsComplete,
-        };
+            (ofHost ?? ofTenant) is null ? [own!] : [.. new[] { ofHost, ofTenant, own }.OfType<SieveScript>()]);
     }
 
     /// <param name="recipient">The address in RCPT.</param>

@@ -1,5 +1,4 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
@@ -9,8 +8,7 @@ namespace MailCluster.Admin.Archive;
 
 /// <summary>Manages the address that gets a copy of a tenant's incoming and outgoing mail.</summary>
 internal sealed class ArchiveOperations(
-    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets,
-    ClusterUpgrade upgrade)
+    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets)
 {
     private const string What = "The archive address";
 
@@ -25,12 +23,6 @@ internal sealed class ArchiveOperations(
             if (!MailAddressText.TrySplitNew(address, false, out var localPart, out var domain, out var fault))
             {
                 return Refusal.Invalid(What, fault);
-            }
-
-            if (!upgrade.IsComplete)
-            {
-                return Refusal.Conflict(
-                    "The cluster is being upgraded", "Older nodes would not archive their mail. Upgrade all nodes.");
             }
 
             var target = new ArchiveTarget(

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -10,7 +9,7 @@ namespace MailCluster.Admin.Moves;
 
 /// <summary>Changes the state of users who move between servers. Like an import, it is the host's work.</summary>
 internal sealed class MoveOperations(
-    CallerDirectory lookup, IMailStore store, MoveStore moves, Spool spool, ClusterUpgrade upgrade, Rerouting rerouting,
+    CallerDirectory lookup, IMailStore store, MoveStore moves, Spool spool, Rerouting rerouting,
     QueueWrites queue, DomainSettingStore domains)
 {
     public const int UsersMax = 1000;
@@ -87,11 +86,10 @@ internal sealed class MoveOperations(
         _ => null,
     };
 
-    private Refusal? Check(MoveRequest request, MoveState[] states) =>
-        states is not [var state] ? Refusal.Invalid("The state", "Use moving, held, finished, away or none.")
+    private static Refusal? Check(MoveRequest request, MoveState[] states) =>
+        states.Length != 1 ? Refusal.Invalid("The state", "Use moving, held, finished, away or none.")
         : request.Users.Count > UsersMax ? Refusal.Invalid("The list of users", $"Send at most {UsersMax} at a time.")
-        : state is MoveState.None or MoveState.Finished || upgrade.IsComplete ? null
-        : Refusal.Conflict("The cluster is being upgraded", "Older nodes would ignore the state. Upgrade all nodes.");
+        : null;
 
     private async Task ChangeAsync(Caller caller, List<AccountRecord> users, MoveState state, CancellationToken cancel)
     {

@@ -86,7 +86,7 @@ internal sealed class SigningDomains(
     }
 
     /// <summary>
-    /// Chooses the signature for mail that version 0.6.0 has queued or handed over, as it would have.
+    /// Chooses the signature for mail that version 0.6.0 has queued, as it would have.
     /// </summary>
     private async ValueTask<MessageSource> OfOldRowAsync(
         MessageHeader header, MessageSource source, CancellationToken cancellationToken)

@@ -77,13 +77,9 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
     /// The rewritten address; empty for the null sender and for a sender without a domain. If it would exceed 254
     /// bytes, the result is a short address in the forwarding domain from which the sender cannot be recovered.
     /// </returns>
-    public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now) =>
-        isOurs ? sender : Rewrite(sender, forwardedBy, now, hashesDomain: true);
-
-    /// <param name="hashesDomain">False while a node of version 0.6.0 may have to verify the address.</param>
-    internal string Rewrite(string sender, string forwardedBy, DateTimeOffset now, bool hashesDomain)
+    public string Rewrite(string sender, bool isOurs, string forwardedBy, DateTimeOffset now)
     {
-        if (sender.Length == 0)
+        if (isOurs || sender.Length == 0)
         {
             return sender;
         }
@@ -95,7 +91,7 @@ public sealed class SenderRewriting(ImmutableArray<ReadOnlyMemory<byte>> secrets
         }
 
         var (prefix, text) = Encode(path.LocalPart, path.Domain, now);
-        var local = Signed(prefix, text, hashesDomain ? forwardedBy : null);
+        var local = Signed(prefix, text, forwardedBy);
         var address = TraceHeaders.AddressOf(new(local, forwardedBy));
         return Encoding.UTF8.GetByteCount(address) <= AddressOctetsMax ? address : Anonymous(forwardedBy, now);
     }

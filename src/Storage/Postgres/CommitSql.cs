@@ -61,12 +61,9 @@ internal static class CommitSql
         "INSERT INTO body (id, octets, chunks, head) "
         + "SELECT unnest($1::bigint[]), unnest($2::bigint[]), unnest($3::int[]), unnest($4::bytea[])";
 
-    // The node's view of the cluster may be a moment old, so the statement checks again that all nodes are upgraded.
     public const string InsertTails =
-        "WITH made AS (INSERT INTO body_tail (body, source, added) "
-        + "SELECT unnest($1::bigint[]), unnest($2::bigint[]), unnest($3::bigint[])) "
-        + "SELECT CASE WHEN EXISTS (SELECT FROM node WHERE wire_version < 4 AND state <> 3) "
-        + "THEN refuse('MC003', 'a node of an older version could not read a copy') END";
+        "INSERT INTO body_tail (body, source, added) "
+        + "SELECT unnest($1::bigint[]), unnest($2::bigint[]), unnest($3::bigint[])";
 
     public const string MarkUnreferenced =
         "INSERT INTO unreferenced (body, since) SELECT body, $2 FROM unnest($1::bigint[]) AS u (body) ORDER BY body "

@@ -17,8 +17,10 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
     /// <summary>The migration that created the node table.</summary>
     private const int FirstWithNodes = 5;
 
-    /// <summary>Nodes with a schema older than this version use an incompatible cluster protocol.</summary>
-    private const int NewLinks = 33;
+    /// <summary>Nodes before 0.7.0, which has wire version 4, cannot run beside this version.</summary>
+    private const string ListOldNodes =
+        "SELECT string_agg(name || ' (' || version || ')', ', ' ORDER BY name) FROM node "
+        + "WHERE wire_version < 4 AND state <> 3 AND lease_until > clock_timestamp()";
 
     /// <summary>
     /// A migration that waits for a table lock blocks all later queries on that table, so no mail is stored meanwhile.
@@ -151,9 +153,9 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
                     + $"up to {newest}. Use a newer version of MailCluster."));
         }
 
-        if (present is >= FirstWithNodes and < NewLinks)
+        if (present >= FirstWithNodes && present < newest)
         {
-            await RefuseBesideOldNodesAsync(cancellationToken).ConfigureAwait(false);
+            await RefuseBesideOldNodesAsync(present, cancellationToken).ConfigureAwait(false);
         }
 
         foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > present))
@@ -173,21 +175,23 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
             + $"VALUES ({script.Version}, '{script.Name}', {now.ToUnixTimeMilliseconds()})");
 
     /// <summary>
-    /// Refuses to migrate while old nodes are running, so that they can still be restarted. The node table is locked
-    /// first, so no node can join between the check and the migration.
+    /// Refuses to migrate while old nodes are running, so that they can still be restarted. Before a blocking
+    /// migration the node table is locked, so no node can join between the check and the migration.
     /// </summary>
-    private async Task RefuseBesideOldNodesAsync(CancellationToken cancellationToken)
+    private async Task RefuseBesideOldNodesAsync(int present, CancellationToken cancellationToken)
     {
-        await ExecuteAsync(connection, "LOCK TABLE node IN EXCLUSIVE MODE", cancellationToken).ConfigureAwait(false);
-        if (await ScalarAsync(
-            connection,
-            "SELECT string_agg(name, ', ' ORDER BY name) FROM node WHERE state <> 3 AND lease_until > clock_timestamp()",
-            cancellationToken).ConfigureAwait(false) is string names)
+        if (present < MigrationScript.LastBlocking)
+        {
+            await ExecuteAsync(connection, "LOCK TABLE node IN EXCLUSIVE MODE", cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        if (await ScalarAsync(connection, ListOldNodes, cancellationToken).ConfigureAwait(false) is string names)
         {
             throw new OldNodesException(
-                $"Nodes of an older version are using {place}: {names}. This version is incompatible with them, so it "
-                    + "has not upgraded the database. Stop all nodes of the old version, then start this one "
-                    + "(docs/upgrading.md).");
+                $"Nodes of an older version are using {place}: {names}. This version needs 0.7.0 or newer on all "
+                    + "nodes, so it has not upgraded the database. Stop all nodes of the old version, then start this "
+                    + "one (docs/upgrading.md).");
         }
     }
 

@@ -25,11 +25,6 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         "DELETE FROM indexed_text WHERE body = $1 "
         + "AND mailbox NOT IN (SELECT abs(mailbox) FROM message WHERE body = $1)";
 
-    private const string FindOldNode = "SELECT max(id)::bigint FROM node WHERE wire_version < 4 AND state <> 3";
-
-    /// <summary>Nodes of 0.6 do not report their downloads, and rely on a body being kept for this long.</summary>
-    private static readonly TimeSpan KeptForOldNodes = TimeSpan.FromDays(1);
-
     private bool IsSqlite => bodies.Rows.IsSqlite;
 
     /// <summary>SQLite has a single writer, so mail waits for these transactions.</summary>
@@ -37,8 +32,7 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
 
     public async ValueTask<(bool IsMore, int Deleted)> DeleteUnreferencedAsync(ISqlSession session)
     {
-        var keptFor = IsSqlite || await session.NumberAsync(FindOldNode).ConfigureAwait(false) is null
-            ? options.UnreferencedFor : KeptForOldNodes;
+        var keptFor = options.UnreferencedFor;
         var due = await ListDueAsync(session, "unreferenced", keptFor).ConfigureAwait(false);
         if (due.Length == 0)
         {

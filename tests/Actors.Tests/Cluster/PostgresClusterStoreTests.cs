@@ -92,7 +92,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     {
         var store = Connect();
         var first = await JoinAsync(store, "a");
-        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", 3), s_lease, s_none);
+        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", 4), s_lease, s_none);
         Assert.Null(refused.Peer);
         Assert.Contains("a:7000", refused.Refusal, StringComparison.Ordinal);
         await ExpireAsync(first);
@@ -107,7 +107,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     public async Task Only_one_concurrent_join_under_the_same_name_succeeds()
     {
         var joins = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => Connect()).Select(
-            store => store.JoinAsync(new("a", "a:7000", "1", 3), s_lease, s_none)));
+            store => store.JoinAsync(new("a", "a:7000", "1", 4), s_lease, s_none)));
         Assert.Single(joins, join => join.Peer is not null);
         Assert.Equal(5, joins.Count(join => join.Refusal is not null));
     }
@@ -211,10 +211,25 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(
             () => Connect().JoinAsync(new("old", "old:7000", "0", 2), s_lease, s_none));
-        Assert.Contains("node_needs_mailcluster_0_6_or_newer", late.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.7 or newer", late.Message, StringComparison.Ordinal);
+    }
 
-        async Task<PostgresDatabase> OpenAsync() => await PostgresDatabase.OpenAsync(
-            await _engine.ConnectionAsync(), TimeProvider.System, NullLoggerFactory.Instance, s_none);
+    [Fact]
+    public async Task A_node_of_0_6_beside_nodes_of_0_7_blocks_the_migration_and_cannot_renew_after_it()
+    {
+        var store = Connect();
+        var old = await JoinAsync(store, "old");
+        await JoinAsync(store, "newer");
+        await _engine.ExecuteAsync(
+            "UPDATE node SET wire_version = 3, version = '0.6.0' WHERE name = 'old'; "
+            + "DELETE FROM schema_version WHERE version > 61");
+
+        var refused = await Assert.ThrowsAsync<OldNodesException>(OpenAsync);
+        Assert.Contains(": old (0.6.0). This version needs 0.7.0", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(61, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+
+        var late = await Assert.ThrowsAsync<StoreUnavailableException>(() => store.RenewAsync(old, s_lease, s_none));
+        Assert.Contains("needs MailCluster 0.7 or newer", late.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -502,7 +517,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
     private static async Task<NodePeer> JoinAsync(PostgresClusterStore store, string name)
     {
-        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", 3), s_lease, s_none);
+        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", 4), s_lease, s_none);
         Assert.Null(answer.Refusal);
         await store.RenewAsync(answer.Peer!.Value, s_lease, s_none);
         return answer.Peer.Value;
@@ -536,4 +551,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
             await looks.WaitForNextTickAsync(bound.Token);
         }
     }
+
+    private async Task<PostgresDatabase> OpenAsync() => await PostgresDatabase.OpenAsync(
+        await _engine.ConnectionAsync(), TimeProvider.System, NullLoggerFactory.Instance, s_none);
 }

@@ -1,5 +1,4 @@
 using MailCluster.Shared;
-using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
 
@@ -71,18 +70,6 @@ public sealed class RepeatedWriteTests
         await CutLinkAsync();
 
         Assert.Equal(AskFailure.Interrupted, await WhyAsync(copy));
-    });
-
-    [Fact]
-    public void A_copy_is_not_repeated_while_a_node_runs_the_previous_version() => _run.Scheduler.Run(async () =>
-    {
-        var (id, incarnation) = _run.Three.Self;
-        _run.One.Homes.Nodes = [new(id, "old", incarnation, "old:7000", NodeState.Up, TimeSpan.MaxValue, "0.6.0", 3)];
-        var copy = await BeginHeldCopyAsync();
-        await CutLinkAsync();
-
-        Assert.Equal(AskFailure.Interrupted, await WhyAsync(copy));
-        Assert.Single(_run.Database.Rows(Bob));
     });
 
     [Fact]

@@ -291,12 +291,7 @@ public abstract class BodySuite(IStoreEngine engine) : StoreSuite(engine)
         {
             Time.Move(TimeSpan.FromMinutes(8));
             Assert.Equal(0, await Engine.SweepAsync(Store));
-
-            // A node of 0.6 could still be sending the message.
             Time.Move(TimeSpan.FromMinutes(2));
-            await Engine.QueryAsync("UPDATE node SET wire_version = 3 RETURNING name");
-            Assert.Equal(0, await Engine.SweepAsync(Store));
-            await Engine.QueryAsync("UPDATE node SET wire_version = 4 RETURNING name");
         }
 
         Assert.Equal(1, await Engine.SweepAsync(Store));

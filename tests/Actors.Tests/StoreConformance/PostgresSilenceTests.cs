@@ -32,7 +32,7 @@ public sealed class PostgresSilenceTests
             database, options.LeaseDuration, TimeProvider.System, NullLoggerFactory.Instance);
 
         var joined = await AskAsync(options.LeaseDuration * 0.4, deadline => store.JoinAsync(
-            new("a", "a:7000", "1", 3), options.LeaseDuration, deadline));
+            new("a", "a:7000", "1", 4), options.LeaseDuration, deadline));
         var renewed = await AskAsync(options.LeaseDuration / 5, deadline => store.RenewAsync(
             joined.Peer!.Value, options.LeaseDuration, deadline));
 

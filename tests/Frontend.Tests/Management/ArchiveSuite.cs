@@ -1,17 +1,13 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Archive;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sieve;
-using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Sending;
 using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
 using MailKit.Security;
-using Microsoft.Extensions.DependencyInjection;
 using MimeKit;
 using Xunit;
 
@@ -97,20 +93,6 @@ public abstract class ArchiveSuite(ManagedNode node)
         Assert.Null(await gate.FindObstacleAsync(row));
         await node.OkAsync($"tenant suspend {d}");
         Assert.Equal(SenderStatusCheck.SuspendedText, (await gate.FindObstacleAsync(row))?.Text);
-    }
-
-    [Fact]
-    public async Task An_archive_is_refused_while_a_node_of_the_previous_version_runs()
-    {
-        var d = await AddTenantAsync();
-        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.6.0", 3);
-        var operations = ActivatorUtilities.CreateInstance<ArchiveOperations>(
-            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
-
-        var refusal = await operations.SetAsync(Caller.Host, d, $"bob@{d}", Cancelled);
-
-        Assert.Equal(RefusalKind.Conflict, refusal?.Kind);
-        Assert.Equal("Mail is not archived.", (await node.OkAsync($"tenant archive {d}")).Trim());
     }
 
     /// <summary>Mail to the subdomain "far" stays in the queue.</summary>

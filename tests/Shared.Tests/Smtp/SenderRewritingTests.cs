@@ -199,12 +199,11 @@ public sealed class SenderRewritingTests
     }
 
     [Fact]
-    public void The_address_of_version_0_6_0_is_accepted_and_is_written_during_an_upgrade()
+    public void The_address_of_version_0_6_0_is_accepted()
     {
         const string address = "SRS0=UQ3HNN=BB=a.test=alice@b.test";
         var now = DateTimeOffset.UnixEpoch.AddDays(1024 + 33);
 
-        Assert.Equal(address, Ours.Rewrite("alice@a.test", "b.test", now, hashesDomain: false));
         Assert.Equal(SenderRewritingFault.None, Ours.Restore(address, now, out _));
     }
 
