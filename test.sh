@@ -17,6 +17,7 @@
 #   --seed S            repeat one run of the simulation; --trace prints every event
 #   --new-seeds [N]     draw new seeds for all random tests and print their number; with N, repeat such a run
 #   --no-build          use what is already built; the analyzers do not run then
+#   --coverage          list the lines that the selected tests never reach, in TestResults/uncovered.txt
 #   --write-docs        rewrite the generated documents instead of comparing them
 #
 # A test fails if it takes longer than 300 seconds (900 in the slow integration groups), or than MAILCLUSTER_TEST_LIMIT.
@@ -39,7 +40,7 @@ usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "$1" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-suites=() build=1 seeds=()
+suites=() build=1 seeds=() coverage=
 while [ $# -gt 0 ]; do
   case $1 in
     --full) suites+=("${projects[@]}" Analyzers quick "${slow_groups[@]}") ;;
@@ -62,6 +63,7 @@ while [ $# -gt 0 ]; do
       if [[ ${2:-} =~ ^[1-9][0-9]{0,5}$ ]]; then MAILCLUSTER_SEED_OFFSET=$2; shift; fi ;;
     --trace) seeds+=("$1") ;;
     --no-build) build= ;;
+    --coverage) coverage=1 ;;
     --write-docs) export MAILCLUSTER_WRITE_DOCS=1 ;;
     -h | --help) usage; exit 0 ;;
     *) refuse "unknown option: $1"$'\n'"$(usage)" ;;
@@ -152,6 +154,7 @@ old_job=$!
 prepare packages ./package.sh &
 packages_job=$!
 wait "$installing"
+[ -z "$coverage" ] || tests/coverage.sh prepare || { wait; failed=1; finish; }
 
 sync -f . # otherwise the build's output is written to the disk while the first tests wait for it
 tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
@@ -181,7 +184,7 @@ run() {
   local name
   for name in "$@"; do
     echo "== $name, $SECONDS s after the start"
-    tests/run-suite.sh "$name"
+    if [ -n "$coverage" ]; then tests/coverage.sh run "$name"; else tests/run-suite.sh "$name"; fi
   done
 }
 
@@ -212,6 +215,7 @@ wait_for "$old_job" upgrades
 wait_for "$packages_job" packages
 wait_for "$untimed_job" untimed
 run "${last[@]}"
+[ -z "$coverage" ] || tests/coverage.sh report || failed=$((failed + 1))
 
 echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
 for name in "${runs[@]}"; do cat "TestResults/$name.seconds"; done | sort -rn | head -n 15

@@ -1,0 +1,16 @@
+<!-- The settings of dotnet-coverage for coverage.sh. -->
+<Configuration>
+  <CodeCoverage>
+    <ModulePaths>
+      <Include>
+        <ModulePath>.*/net10\.0/mailcluster(\.(Shared|Actors|Storage|Objects|Remote|Messages|Calendars|Cluster|Intake|Admin|Import|Dav|Web))?\.dll$</ModulePath>
+      </Include>
+    </ModulePaths>
+    <Sources>
+      <Exclude>
+        <Source>.*/obj/.*</Source>
+      </Exclude>
+    </Sources>
+    <EnableStaticManagedInstrumentation>False</EnableStaticManagedInstrumentation>
+  </CodeCoverage>
+</Configuration>
