@@ -9,25 +9,27 @@ FROM ${SDK_IMAGE} AS build
 ENV DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 WORKDIR /source
 # Restore packages first, so that this layer is rebuilt only when a project file changes.
-COPY global.json .editorconfig Directory.Build.props Directory.Packages.props ./
+COPY global.json .editorconfig Directory.Build.props Directory.Packages.props LICENSE ./
 COPY src/Directory.Build.props src/
-COPY src/Shared/MailCluster.Shared.csproj src/Shared/
-COPY src/Actors/MailCluster.Actors.csproj src/Actors/
-COPY src/Remote/MailCluster.Remote.csproj src/Remote/
-COPY src/Storage/MailCluster.Storage.csproj src/Storage/
-COPY src/LoadTest/MailCluster.LoadTest.csproj src/LoadTest/
-COPY src/Messages/MailCluster.Messages.csproj src/Messages/
-COPY src/Calendars/MailCluster.Calendars.csproj src/Calendars/
-COPY src/Objects/MailCluster.Objects.csproj src/Objects/
-COPY src/Dav/MailCluster.Dav.csproj src/Dav/
-COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/
-COPY src/Intake/MailCluster.Intake.csproj src/Intake/
-COPY src/Admin/MailCluster.Admin.csproj src/Admin/
-COPY src/Import/MailCluster.Import.csproj src/Import/
-COPY src/Web/MailCluster.Web.csproj src/Web/
-COPY src/Conformance/MailCluster.Conformance.csproj src/Conformance/
-COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/ReadyToRun.targets src/Frontend/
-RUN dotnet restore src/Frontend/MailCluster.Frontend.csproj --use-current-runtime
+COPY src/Shared/MailCluster.Shared.csproj src/Shared/packages.lock.json src/Shared/
+COPY src/Actors/MailCluster.Actors.csproj src/Actors/packages.lock.json src/Actors/
+COPY src/Remote/MailCluster.Remote.csproj src/Remote/packages.lock.json src/Remote/
+COPY src/Storage/MailCluster.Storage.csproj src/Storage/packages.lock.json src/Storage/
+COPY src/LoadTest/MailCluster.LoadTest.csproj src/LoadTest/packages.lock.json src/LoadTest/
+COPY src/Messages/MailCluster.Messages.csproj src/Messages/packages.lock.json src/Messages/
+COPY src/Calendars/MailCluster.Calendars.csproj src/Calendars/packages.lock.json src/Calendars/
+COPY src/Objects/MailCluster.Objects.csproj src/Objects/packages.lock.json src/Objects/
+COPY src/Dav/MailCluster.Dav.csproj src/Dav/packages.lock.json src/Dav/
+COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/packages.lock.json src/Cluster/
+COPY src/Intake/MailCluster.Intake.csproj src/Intake/packages.lock.json src/Intake/
+COPY src/Admin/MailCluster.Admin.csproj src/Admin/packages.lock.json src/Admin/
+COPY src/Import/MailCluster.Import.csproj src/Import/packages.lock.json src/Import/
+COPY src/Web/MailCluster.Web.csproj src/Web/packages.lock.json src/Web/
+COPY src/Conformance/MailCluster.Conformance.csproj src/Conformance/packages.lock.json src/Conformance/
+COPY src/Frontend/MailCluster.Frontend.csproj src/Frontend/packages.lock.json src/Frontend/
+COPY src/Frontend/Licenses.targets src/Frontend/ReadyToRun.targets src/Frontend/
+RUN dotnet restore src/Frontend/MailCluster.Frontend.csproj --locked-mode \
+    && dotnet restore src/Frontend/MailCluster.Frontend.csproj --use-current-runtime
 COPY src/ src/
 RUN dotnet publish src/Frontend/MailCluster.Frontend.csproj --configuration Release --no-restore \
     --use-current-runtime --no-self-contained --output /app

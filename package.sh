@@ -5,6 +5,7 @@
 #   mailcluster_VERSION_ARCH.deb      the same for Debian and Ubuntu, with a systemd unit
 #   mailcluster-sendmail_VERSION_all.deb    /usr/sbin/sendmail for cron and PHP
 #   MailCluster.VERSION.nupkg         a .NET tool: dotnet tool install --global --add-source FOLDER MailCluster
+#   mailcluster.sh, mailcluster.service    a wrapper and a systemd unit, for the single file and the tool
 #
 #   ./package.sh [FOLDER]
 set -euo pipefail
@@ -28,13 +29,15 @@ quietly() { "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }; }
 
 rm -f "$out"/mailcluster-* "$out"/mailcluster_* "$out"/MailCluster.*.nupkg
 # A build by "pack" itself would replace the precompiled program in the build folder with the portable one.
-quietly build_without_analyzers src/Frontend -v q
+quietly build_without_analyzers src/Frontend -v q -p:RestoreLockedMode=true
 quietly dotnet pack src/Frontend --no-build -c Release -v q -nodereuse:false -o "$out"
 quietly compile publish src/Frontend -v q -r "$runtime" --self-contained \
   -p:PrecompiledLibraries="$PWD/src/Frontend/obj/Release/net10.0/precompiled" \
   -p:BuildProjectReferences=false -p:RunAnalyzers=false -p:PublishSingleFile=true -p:IncludeNativeLibrariesForSelfExtract=true -p:DebugType=none -o "$work/publish"
 program=$out/mailcluster-$version-$runtime
 install -m 0755 "$work/publish/mailcluster" "$program"
+install -m 0755 deploy/debian/mailcluster "$out/mailcluster.sh"
+install -m 0644 deploy/debian/mailcluster.service "$out"
 
 # ---- Debian: files under the names that they will have, and what is done around them
 if ! command -v dpkg-deb >/dev/null; then
@@ -48,7 +51,8 @@ else
   # The pages keep the layout of the repository, so that their relative links work.
   manual=$root/usr/share/doc/mailcluster
   install -d "$manual/docs/decisions"
-  install -m 0644 LICENSE "$manual/copyright"
+  "$program" licenses >"$manual/copyright"
+  "$program" licenses --sbom >"$manual/mailcluster.cdx.json"
   install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$manual"
   install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
   install -m 0644 deploy/helm/mailcluster/files/roundcube.php "$root/usr/share/mailcluster"

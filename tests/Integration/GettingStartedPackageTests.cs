@@ -20,9 +20,7 @@ public sealed class GettingStartedPackageTests
         mount -t overlay -o "lowerdir=/,upperdir=$2/changes,workdir=$2/work" overlay "$view"
         mount -t proc proc "$view/proc"
         mount --bind /dev "$view/dev"
-        mkdir -p "$view/tmp/download/deploy"
-        cp "$1"/artifacts/packages/mailcluster[-_]* "$view/tmp/download"
-        cp -r "$1/deploy/debian" "$view/tmp/download/deploy"
+        cp -rT "$1/artifacts/packages" "$view/tmp/download"
         exec chroot "$view" bash
         """;
 
@@ -43,8 +41,9 @@ public sealed class GettingStartedPackageTests
 
     [Theory]
     [InlineData("From the Debian package")]
-    [InlineData("From the single file")]
-    public async Task The_page_leads_from_the_installation_to_a_signed_message(string installation)
+    [InlineData("From the single file", "Add the service")]
+    [InlineData("From the .NET tool", "Add the service")]
+    public async Task The_page_leads_from_the_installation_to_a_signed_message(params string[] installation)
     {
         Tool.RequireRoot();
         Tool.Require("dpkg", "setpriv", "unshare", "curl", "setsid", "useradd");
@@ -59,7 +58,11 @@ public sealed class GettingStartedPackageTests
             portOffset: 0);
         await reader.RunAsync(ActAsSystemd);
 
-        await reader.FollowAsync(installation);
+        foreach (string section in installation)
+        {
+            await reader.FollowAsync(section);
+        }
+
         await reader.SetUpAndSendAsync();
 
         string foreign = await reader.RunAsync("find /var/lib/mailcluster ! -user mailcluster");

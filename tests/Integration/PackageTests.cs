@@ -115,6 +115,7 @@ public sealed partial class PackageTests
         install.Environment["NUGET_PACKAGES"] = workplace.File("packages");
         ToolResult installed = Tool.Try(install, null);
         Assert.True(installed.ExitCode == 0, installed.Output);
+        AssertLicenses(workplace.File("tools"), "THIRD-PARTY-NOTICES.txt", hasRuntime: false);
 
         NodeSettings settings = new(workplace) { SeedUsers = 1, Program = workplace.File("tools/mailcluster") };
         settings.MoreArguments.Add("--demo");
@@ -158,7 +159,7 @@ public sealed partial class PackageTests
     }
 
     [Fact]
-    public void Every_relative_link_in_the_manual_of_the_debian_package_resolves()
+    public void The_debian_package_has_its_licenses_and_every_link_in_its_manual_resolves()
     {
         Tool.Require("dpkg-deb");
         using Workplace workplace = new();
@@ -185,6 +186,23 @@ public sealed partial class PackageTests
         Assert.Contains((Path.Combine(manual, "README.md"), "docs/getting-started.md"), links);
         Assert.True(broken.Length == 0, $"The package lacks the targets of these links:\n{string.Join('\n', broken)}");
         Assert.NotEmpty(File.ReadAllText(Path.Combine(manual, "configuration.md")));
+
+        // The single file has printed these.
+        AssertLicenses(manual, "copyright", hasRuntime: true);
+    }
+
+    private static void AssertLicenses(string folder, string noticesFile, bool hasRuntime)
+    {
+        string notices = Read(noticesFile);
+        JsonArray components = JsonNode.Parse(Read("mailcluster.cdx.json"))!["components"]!.AsArray();
+
+        Assert.Contains(components, one => (string?)one!["name"] == "Akka");
+        Assert.Equal(hasRuntime ? 2 : 0, components.Count(one => (string?)one!["type"] == "framework"));
+        Assert.All(components, one => Assert.Matches($"{one!["name"]}[ /]{one["version"]}", notices));
+        Assert.Contains("TERMS AND CONDITIONS FOR USE, REPRODUCTION", notices, StringComparison.Ordinal);
+
+        string Read(string name) =>
+            File.ReadAllText(Assert.Single(Directory.GetFiles(folder, name, SearchOption.AllDirectories)));
     }
 
     /// <summary>Matches a Markdown link without a URL scheme. Group 1 is its path, without the anchor.</summary>

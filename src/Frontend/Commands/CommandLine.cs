@@ -106,6 +106,7 @@ internal static class CommandLine
             ConformanceCommand.Make(terminal, TimeProvider.System),
             LoadCommand.Make(terminal, TimeProvider.System),
             version,
+            LicensesCommand.Make(terminal),
             CompletionCommand.Make(terminal),
             docs,
         };

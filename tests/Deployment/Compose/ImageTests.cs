@@ -43,6 +43,9 @@ public sealed partial class ImageTests
         Assert.Equal(
             ProjectsOf("src/Frontend/MailCluster.Frontend.csproj").Distinct().Order(),
             sources.Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)).Order());
+        Assert.All(
+            ProjectsOf("src/Frontend/MailCluster.Frontend.csproj"),
+            project => Assert.Contains($"{Path.GetDirectoryName(project)}/packages.lock.json", sources));
     }
 
     [Fact]
