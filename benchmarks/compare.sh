@@ -9,6 +9,8 @@
 # each: --loops-only, --scenarios-only. --quick leaves the idle connections out and shortens scenarios to seconds: to see that all works, not to measure.
 # The servers run on core 0, the driver on core 1, never both servers at once. Needs root (CPU accounting by cgroup; the peers'
 # packages are installed when they are missing), gcc, make and libssl-dev.
+# Both sides have a P-256 certificate, and TLS sessions are not resumed. bench.json raises the limits of MailCluster.
+# Memory per connection is measured on new servers, without a first batch that includes one-time allocations.
 # The records are kept in FILE and FILE-scenarios, a JSON object per line (default /tmp/mailcluster-compare.jsonl, appended to).
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -96,4 +98,4 @@ if [ -z "$loops_only" ] && [ "$only" != peers ]; then
   stop
 fi
 [ -n "$scenarios_only" ] || load/report.py "$out" ../docs/performance.md
-[ -n "$loops_only" ] || load/scenarios.py report "$out-scenarios" ../docs/performance.md
+[ -n "$loops_only" ] || load/scenarios.py report "$out-scenarios"

@@ -9,6 +9,12 @@ full visit. Each host then gets no client for a quarter of an hour. After that t
 their processes on one core. MailCluster is then restarted node by node, and measured again. A run takes 40 minutes.
 
 The exit code is 1 if a measured client failed, or if an acknowledged message is missing.
+
+Each user has an IP address of its own and three small stored messages, and a tenth have a Sieve script. New messages
+come from mailmix.py. The peer stores SHA512-CRYPT hashes, has its auth_cache, and signs only with RSA. An IMAP client
+lists the folders, fetches all flags and the new messages, and idles for three seconds. All hosts have the same P-256
+key, and clients offer only TLS 1.3 with X25519. IMAP and POP3 clients offer their previous TLS session. Latency counts
+from the moment when a client was due. Memory is the highest of three readings.
 """
 import argparse
 import concurrent.futures

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 """Measures the least CPU time that some of the compared work can take, with a minimal server in C (load/floor.c).
 
-  benchmarks/floors.py [--rate 40] [--seconds 30] [--write docs/performance.md]
+  benchmarks/floors.py [--rate 40] [--seconds 30]
 
 Run it as root, with gcc, libssl-dev and the packages of day.py. It takes about a minute. The clients make the round
 trips of the real protocols, but send no text that the server would have to parse.
+
+The server does the TLS handshakes, one fdatasync for each commit and the cryptography of DKIM, for one client at a
+time. It keeps no index, asks no resolver and relays nothing.
 """
 import argparse
 import contextlib

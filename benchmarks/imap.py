@@ -9,6 +9,9 @@ client has core 1. Both are warm before anything is counted. Mailboxes are fille
   2  1000 of them, listed once: what a client costs that comes first
   3  1000 messages of 30 KiB
   4  and four more: 200 messages each, for the mix of commands
+
+The mixed commands are fetches, flag changes, searches and appends by 20 sessions on four mailboxes. Memory per session
+is measured on a freshly started server, with 5,000 sessions for MailCluster and 200 for Dovecot.
 """
 import argparse, concurrent.futures, glob, json, os, random, re, signal, socket, statistics, subprocess, sys
 import tempfile, threading, time

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """The CPU time of an IMAP login with a cached password, and with a JWT whose key is cached.
 
-  benchmarks/logins.py [--runs 5] [--write docs/performance.md]
+  benchmarks/logins.py [--runs 5]
 
 It needs root, the built program, openssl and PostgreSQL. The servers run on core 0, and the client on core 1.
+
+The client connects without TLS. The JWT has 1,500 characters and an RSA-2048 signature, which each login checks.
 """
 import argparse
 import base64

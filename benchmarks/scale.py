@@ -14,6 +14,9 @@ command with the longest time that a delivery to another user took meanwhile, wh
 
 With --host, it compares a host of a million mailboxes with one of 100 instead, on PostgreSQL. Routine work may cost at
 most twice as much, and each statement that reads more than 10,000 rows is listed. That takes about ten minutes.
+
+That host has 50,000 tenants, and large_host.sql fills its other tables. Each sample is the first use of its user on a
+new node, so the times are far above those of a warm node.
 """
 import argparse
 import concurrent.futures

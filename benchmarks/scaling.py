@@ -6,6 +6,10 @@ installed. It takes about seven minutes. With --write, it also writes the chart 
 
 The result is wrong if an acknowledged message is missing or a node loses its lease. The budgets are 1.7 times the rate
 for twice the first size, at most 1.5 times the statements and messages per client, and no failed client.
+
+New nodes are warmed up without a quota. Eight clients per node are in progress at a time, with messages of up to
+64 KiB. Each size gets 100 new users per node, so most logins hash a password. Statements include background work;
+messages between nodes exclude Akka's heartbeats and gossip. The nodes are the limit if they use 85% of their quotas.
 """
 import argparse
 import contextlib

@@ -1,10 +1,15 @@
 #!/usr/bin/python3
 """Shared folders beside Dovecot: LIST with 500 shared folders, and 50 members who idle on one mailbox.
 
-  benchmarks/sharing.py [--runs 3] [--only HOST] [--write docs/performance.md]
+  benchmarks/sharing.py [--runs 3] [--only HOST]
 
 It needs root, the built program and the Debian packages of day.py.
 The servers run one after the other on core 0, and the client on core 1.
+
+The folders belong to 25 owners, and the members are spread evenly over the nodes. Each message has an interval of
+0.6 s, because Dovecot notifies idling clients after half a second. Messages for the members' mailbox and for one that
+nobody has open take turns, and the second row is the difference. The other rows include background work, which the
+last row shows alone. In a cluster, each command in a shared folder makes one query for the rights.
 """
 import argparse
 import contextlib

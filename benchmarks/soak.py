@@ -6,6 +6,10 @@ and saved at once, and --replay makes the report from the saved samples.
 
 The result is wrong if an acknowledged message is missing, IMAP responses contradict each other, a drain fails or a
 lease is lost. The budgets are no failed client after the restart, and no growth in the second half of the run.
+
+The clients are those of scenarios/day.json, and others that delete, search, move and idle. Figures are sums over the
+nodes. The small tables are those that must not grow with the mail. --check compares the last ten minutes with minutes
+30 to 40, and allows 5%, or 10% for threads and bytes. A leak of a few kilobytes per client would not show.
 """
 import argparse
 import concurrent.futures

@@ -8,6 +8,10 @@ both). It takes about three minutes. --check fails if a target is missed.
 
 Postfix with Dovecot (mdbox, zstd) and two one-node clusters receive the mix of mailmix.py in turns. Each message is
 then fetched by IMAP and compared. The mailboxes already hold --existing small messages, which are inserted in bulk.
+The node's cache is so small that most objects come from Garage. CPU time includes the database, but not Garage.
+
+A stalled connection has stopped within an upload of 1 MiB or a download of 16 MiB. Its memory includes uncollected
+garbage, and only shows that it does not hold its message. The buffers are 192 KiB for an upload and 320 for a FETCH.
 """
 import argparse
 import concurrent.futures
@@ -27,7 +31,7 @@ from typing import NamedTuple
 import mailmix
 import scale
 import servers
-from rig.report import add_check, budget_code
+from rig.report import Report, add_check, table
 
 USERS = (1, 2, 3)
 WARM_UP_MESSAGES = 400
@@ -217,21 +221,19 @@ def start_all(options: argparse.Namespace) -> Iterator[dict[str, servers.MailSer
         yield {PEER: peer, DATABASE: plain, OBJECTS: with_objects}
 
 
-def report(results: dict[str, Figures]) -> bool:
-    """Prints the table, and returns whether the cluster with an object store meets all targets."""
+def report(results: dict[str, Figures], output: Report) -> int:
+    """Prints the table and returns the exit code. The targets apply to the cluster with an object store."""
     targets = {
         DISK: Target("0.12", 0.12), WAL: Target("0.12", 0.12),
         TOTAL: Target("Dovecot + 10 %", 1.1 * results[PEER][TOTAL]),
         INDEX_WAL: Target("20", 20), NEXT_WAL: Target("20", 20),
         CPU: Target("1.3 times PostgreSQL alone", 1.3 * results[DATABASE][CPU]),
         **{name: Target(f"bounded, at most {CONNECTION_KIB_MAX}", CONNECTION_KIB_MAX) for name in (UPLOAD, DOWNLOAD)}}
-    missed = [name for name, target in targets.items() if results[OBJECTS][name] > target.limit]
-    print(f"| Measurement | {' | '.join(results)} | Target with objects |\n" + "|---" * (len(results) + 2) + "|")
-    for name in DISK, WAL, TOTAL, CPU, S3_CPU, INDEX_WAL, NEXT_WAL, INDEX_DISK, INDEX_CPU, UPLOAD, DOWNLOAD:
-        cells = [f"{figures[name]:.3g}" if name in figures else "" for figures in results.values()]
-        target = targets[name].text + (" (missed)" if name in missed else "") if name in targets else ""
-        print(f"| {name} | {' | '.join(cells)} | {target} |")
-    return not missed
+    for name, target in targets.items():
+        output.budget(results[OBJECTS][name] <= target.limit, f"{name}: {target.text}")
+    rows = [[name, *(f"{figures[name]:.3g}" if name in figures else "" for figures in results.values())]
+            for name in (DISK, WAL, TOTAL, CPU, S3_CPU, INDEX_WAL, NEXT_WAL, INDEX_DISK, INDEX_CPU, UPLOAD, DOWNLOAD)]
+    return output.finish(table(["Measurement", *results], rows), f"The load average was {os.getloadavg()[1]:.1f}.")
 
 
 def main() -> int:
@@ -241,6 +243,7 @@ def main() -> int:
     parser.add_argument("--existing", type=int, default=27_000, help="messages in each mailbox at the start")
     parser.add_argument("--garage", default=os.path.expanduser("~/.cache/mailcluster/objects/bin/garage"))
     parser.add_argument("--program", default=servers.imap.PROGRAM, help="measure another build of mailcluster")
+    parser.add_argument("--write", metavar="DOCUMENT", help="replace the benchmark's table in this document")
     add_check(parser)
     options = parser.parse_args()
     if options.messages < 30 or options.runs < 1 or options.existing < 10:
@@ -266,7 +269,7 @@ def main() -> int:
         for name in DATABASE, OBJECTS:
             results[name] |= measure_index(running[name], options.existing, messages[:3])
             results[name] |= measure_memory(running[name], generator)
-    return budget_code(options, report(results))
+    return report(results, Report("storage.py", options))
 
 
 if __name__ == "__main__":

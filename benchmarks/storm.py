@@ -5,6 +5,8 @@ It plays scenarios/storm.json. Run it as root, with postgresql and dnsmasq-base 
 
 The result is wrong if a session does not come back, no mail is accepted meanwhile, another node loses its lease, or
 an acknowledged message is missing. The budget is that nine of ten senders are served during the storm.
+
+The generator makes all its handshakes on one thread, so the time varies by up to a factor of two.
 """
 import itertools
 import sys

@@ -9,6 +9,9 @@ before, and the greatest resident set. Without --rate the capacity is found by s
 three times that follow each other in turns, since a machine that others share is not as fast in one minute as in the
 next: the median of what was done at three times, as a part of what was done just before, is the result.
 Last, the node is restarted, and gets 85% of the capacity while its code and caches are cold.
+
+The capacity is the best rate of any five seconds, which overestimates what a node sustains. With --quota 0.5, one core
+of clients can overload the node. --config BackPressure:MaxTurnDelay=00:00:00 shows an overload without rejections.
 """
 import argparse, json, os, re, shutil, statistics, subprocess, tempfile, threading, time, urllib.request
 from node import HZ

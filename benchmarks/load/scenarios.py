@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """scenarios.py run TARGET.json --out FILE [--runs N] [--quick]   "mailcluster load" with the scenarios/compare-*.json
-scenarios.py report FILE DOCUMENT                                 writes what FILE holds between the markers of DOCUMENT
+scenarios.py report FILE [DOCUMENT]                               prints the results in FILE, or writes them to DOCUMENT
 
 The same open-loop scenarios, with the same seed, against whatever TARGET.json names (targets/): accounts have to be there, and
 its processes have to run in its control group (cgrun.sh, peers/up.sh). A run ends when the server has nothing left to do, so
 its processor time includes the way into the mailboxes; then every mailbox is compared with the ledger, which is not counted.
+
+Clients arrive at a fixed rate, and latency counts from the moment when one was due. Half of the new connections use TLS.
 """
 import argparse, datetime, json, os, re, signal, statistics, subprocess, sys, tempfile
 import tables
@@ -204,7 +206,7 @@ def main():
     running.set_defaults(do=run)
     reporting = tasks.add_parser("report")
     reporting.add_argument("file")
-    reporting.add_argument("document")
+    reporting.add_argument("document", nargs="?")
     reporting.set_defaults(do=report)
     given = options.parse_args()
     given.do(given)

@@ -3,6 +3,8 @@
 
 With OTHER, a built tree of another version, both are started in turns. They may use all cores.
 --write puts the figures of this tree between the markers of DOCUMENT.
+
+Memory is read after three seconds without a client.
 """
 import argparse, contextlib, http.client, json, os, smtplib, statistics, subprocess, tempfile, time
 import tables

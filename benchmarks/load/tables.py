@@ -32,5 +32,7 @@ def write(document: str | None, script: str, lines: list[str]) -> None:
     print(table, flush=True)
     if document:
         begin, end = (f"<!-- {word}: written by benchmarks/{script} -->" for word in ("begin", "end"))
+        if begin not in Path(document).read_text():
+            raise SystemExit(f"{document} has no place for this table. Add the lines {begin} and {end}.")
         head, rest = Path(document).read_text().split(begin, 1)
         Path(document).write_text(f"{head}{begin}\n\n{table}\n\n{end}{rest.split(end, 1)[1]}")
