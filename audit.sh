@@ -9,6 +9,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 source ./build-settings.sh
 
 case "${1:-}" in -h | --help) sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
-dotnet restore MailCluster.sln --force --locked-mode --no-http-cache -v q -tl:off -nodereuse:false \
+
+# NuGet reuses cached advisories even with --no-http-cache.
+NUGET_HTTP_CACHE_PATH=$(mktemp -d)
+export NUGET_HTTP_CACHE_PATH
+trap 'rm -rf "$NUGET_HTTP_CACHE_PATH"' EXIT
+dotnet restore MailCluster.sln --force --locked-mode -v q -tl:off -nodereuse:false \
   -p:RequireAudit=true -p:NuGetAudit=true -p:NuGetAuditMode=all -p:NuGetAuditLevel=low "$@"
 echo "No dependency has a known vulnerability."
