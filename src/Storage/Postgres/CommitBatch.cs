@@ -29,8 +29,6 @@ internal sealed class CommitBatch
 
     public CommitColumns Columns { get; } = new();
 
-    public IReadOnlyList<CommitUnit> Units => _units;
-
     /// <summary>The net number of rows that the batch adds to the spool.</summary>
     public long SpoolChange { get; private set; }
 

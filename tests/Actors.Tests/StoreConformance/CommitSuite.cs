@@ -224,10 +224,63 @@ public abstract class CommitSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal((long[])[1, 2, 3, 4, 5, 6], await Store.NumbersAsync(bob));
     }
 
+    [Fact]
+    public async Task A_removal_with_an_old_modseq_is_refused()
+    {
+        var alice = await Store.AddUserAsync();
+        await Store.DeliverAsync(alice, 5);
+
+        Assert.Equal(CommitOutcome.Refused, await Store.CommitAsync(StoreSteps.Removal(alice, 1, 5)));
+        Assert.Equal((long[])[5], await Store.NumbersAsync(alice));
+    }
+
+    [Fact]
+    public async Task Writes_that_are_queued_behind_a_removal_in_their_mailbox_all_commit()
+    {
+        var alice = await Store.AddUserAsync();
+        StoreOperation[] followers =
+        [
+            new StoreOperation.RecordImport(alice, "key"), new StoreOperation.MarkWarned(alice),
+            new StoreOperation.RearmWarning(alice, 1000),
+        ];
+        for (var number = 1; number <= 4; number++)
+        {
+            await Store.DeliverAsync(alice, number);
+        }
+
+        var holder = new CommitUnit(2);
+        Assert.True(holder.Contribute(Store.Committer, null, StoreSteps.Removal(alice, 30, 4)));
+        var queued = followers
+            .SelectMany((follower, index) => new[] { follower, StoreSteps.Removal(alice, 31 + index, 1 + index) })
+            .Select(operation => Store.CommitAsync(operation)).ToList();
+        Assert.True(holder.Contribute(Store.Committer, null));
+
+        Assert.All(await Task.WhenAll(queued), outcome => Assert.Equal(CommitOutcome.Committed, outcome));
+        Assert.Empty(await Store.NumbersAsync(alice));
+    }
+
+    [Fact]
+    public async Task A_callback_that_throws_does_not_stop_later_commits()
+    {
+        var alice = await Store.AddUserAsync();
+        var body = Store.Body("x");
+
+        Assert.True(
+            new CommitUnit(1, body).Contribute(Store.Committer, new Throws(), StoreSteps.Message(alice, 1, body)));
+
+        Assert.Equal(CommitOutcome.Committed, await DeliverOutcomeAsync(alice, 2));
+        Assert.Equal((long[])[1, 2], await Store.NumbersAsync(alice));
+    }
+
     protected async Task<CommitOutcome> DeliverOutcomeAsync(MailboxId mailbox, long number)
     {
         var body = Store.Body("x");
         return await Store.CommitAsync(body, StoreSteps.Message(mailbox, number, body));
+    }
+
+    private sealed class Throws : ICommitParticipant
+    {
+        public void Ended(CommitUnit unit, CommitOutcome outcome) => throw new InvalidOperationException();
     }
 
     private sealed class Ends : ICommitParticipant
