@@ -97,8 +97,10 @@ public sealed class MailboxQuotas : IDisposable
     }
 
     /// <summary>Returns the effective limits. Values that no level sets come from the configuration.</summary>
-    public EffectiveLimits Of(LimitLevels levels) =>
-        EffectiveLimits.Of(_policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox);
+    public EffectiveLimits Of(LimitLevels levels) => ByParty(levels).InForce;
+
+    internal PartyLimits ByParty(LimitLevels levels) => PartyLimits.Of(
+        _policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox, levels.OwnDomain, levels.OwnMailbox);
 
     /// <summary>
     /// Checks the quota for a recipient. An address with several mailboxes is refused only if all are full. A full

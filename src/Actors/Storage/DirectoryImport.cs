@@ -23,6 +23,10 @@ public sealed record DirectoryImport(
     /// <summary>The tenants of domains by their ASCII names. These take precedence over <see cref="Tenant"/>.</summary>
     internal IReadOnlyDictionary<string, string>? Owners { get; init; }
 
+    internal Party QuotasBy { get; init; } = Party.Host;
+
+    internal Party SuspensionsBy { get; init; } = Party.Unrecorded;
+
     /// <summary>Set if the rows come from an export. One tenant then owns all domains.</summary>
     internal ImportedExport? Export { get; init; }
 

@@ -30,6 +30,12 @@ public sealed record LimitLevels(
     TenantTotal? Total = null)
 {
     internal MoveState Move { get; init; }
+
+    /// <summary>The tenant's own values for the domain. The public properties have those of the host.</summary>
+    internal MailboxLimits OwnDomain { get; init; } = MailboxLimits.Inherited;
+
+    /// <summary>The tenant's own values for the mailbox.</summary>
+    internal MailboxLimits OwnMailbox { get; init; } = MailboxLimits.Inherited;
 }
 
 /// <param name="Octets">The limit on the combined size of all the tenant's mailboxes.</param>

@@ -15,8 +15,8 @@ internal static class SyncLimits
     public static string? ReasonToStop(SyncPlan plan, TenantContents tenant, int? limit, int confirmed)
     {
         var steps = plan.Steps.ToLookup(static step => step.Action);
-        var leavers = steps[SyncAction.Suspend].Select(static step => step.Address.ToString())
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var leavers = steps[SyncAction.Suspend].Where(static step => step.User is not { IsSuspended: true })
+            .Select(static step => step.Address.ToString()).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var gone = steps[SyncAction.RemoveAlias].Select(static step => step.Address).ToHashSet();
         var active = tenant.Users.Count(static user => user is { Key: not null, IsSuspended: false })
             + steps[SyncAction.Link].Count(static step => step.User is { Key: null, IsSuspended: false });

@@ -274,7 +274,7 @@ internal sealed class SyncPlan
         foreach (var user in _tenant.Users)
         {
             var person = _entries.GetValueOrDefault(user.Id);
-            if (!user.IsSuspended && (person?.Entry.IsDisabled ?? user.Key is not null))
+            if (!user.IsSuspendedBySync && (person?.Entry.IsDisabled ?? user.Key is not null))
             {
                 _steps.Add(new(SyncAction.Suspend, user.Address) { User = user, IsDisabled = person is not null });
             }

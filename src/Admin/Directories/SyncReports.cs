@@ -43,8 +43,9 @@ internal static class SyncReports
         SyncAction.Add => entry.Set("address", null, step.Address.ToString()).Set("name", null, step.DisplayName)
             .Set("suspended", false, step.IsDisabled),
         SyncAction.Rename => entry.Set("address", step.User!.Address.ToString(), step.Address.ToString()),
-        SyncAction.Suspend or SyncAction.Resume =>
-            entry.Set("suspended", step.User?.IsSuspended, step.Action == SyncAction.Suspend),
+        SyncAction.Suspend or SyncAction.Resume => entry.Set(
+            step.User is { IsSuspendedByOthers: true } ? "suspendedByDirectory" : "suspended",
+            step.Action == SyncAction.Resume, step.Action == SyncAction.Suspend),
         SyncAction.SetName or SyncAction.Link =>
             entry.Set("name", step.User?.DisplayName, step.DisplayName ?? step.User?.DisplayName),
         SyncAction.SetGroup => entry.Set("name", step.Group!.Stored?.Name, step.Group.Name),
@@ -66,6 +67,7 @@ internal static class SyncReports
             SyncAction.Link => ("link", step.User!.Key is null ? "the local password is deleted" : "to a new entry"),
             SyncAction.Rename =>
                 ("rename", $"was {step.User!.Address}{(step.Targets.IsEmpty ? "" : ", now an alias")}"),
+            SyncAction.Resume when step.User!.IsSuspendedByOthers => ("resume", "still suspended by another party"),
             SyncAction.Suspend => ("suspend", step.IsDisabled ? "disabled in the directory" : "not in the directory"),
             SyncAction.SetName => ("set-name", step.DisplayName!),
             SyncAction.Resume => ("resume", ""),

@@ -68,6 +68,9 @@ internal static class SettingChecks
                 : row["name"].Length > 0 && !Enum.Parse<AccessRights>(row["rights"]).Has(AccessRights.SendAs),
             _ when Declares("stored_key") => ArePasswords(row),
             _ when Declares("display_name") => PersonName.IsValid(row.GetValueOrDefault("display_name", "")),
+            _ when Declares("suspended_by") =>
+                !Enum.Parse<Party>(row.GetValueOrDefault("suspended_by", "0")).HasFlag(Party.Host),
+            _ when Declares("own_retention_days") => row.GetValueOrDefault("own_retention_days") != "0",
             _ when Declares("retention_days") =>
                 row.GetValueOrDefault("retention_days") != "0" && row.GetValueOrDefault("warning_percent") != "0",
             _ => true,

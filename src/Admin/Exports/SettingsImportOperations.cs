@@ -23,9 +23,7 @@ internal sealed class SettingsImportOperations(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
         if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import)
-            ?? ProviderRules.RequireUpgrade(
-                upgrade, import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows))
-            ?? SwitchOperations.RequireUpgrade(upgrade, SwitchedOffBy(import))) is { } refusal)
+            ?? RequireUpgrade(upgrade, RowsOf(import))) is { } refusal)
         {
             return refusal;
         }
@@ -70,10 +68,20 @@ internal sealed class SettingsImportOperations(
     public static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
         ?? caller.RequireLasting("import with --trust");
 
-    private static UserSwitches SwitchedOffBy(SettingsImport import) =>
-        SwitchedOffBy(import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows));
+    /// <summary>Returns null if all nodes would apply the values of these rows.</summary>
+    public static Refusal? RequireUpgrade(ClusterUpgrade cluster, List<SavedRow> rows) =>
+        !cluster.IsPast07 && rows.SelectMany(static row => row.Keys).Any(
+            static column => column is "host_switches_off" or "own_storage_octets" or "own_retention_days")
+            ? Refusal.Conflict(
+                "The cluster is being upgraded",
+                "Older nodes would ignore the host's switches and the tenant's own limits. Upgrade all nodes.")
+            : ProviderRules.RequireUpgrade(cluster, rows)
+                ?? SwitchOperations.RequireUpgrade(cluster, SwitchedOffBy(rows));
 
-    public static UserSwitches SwitchedOffBy(IEnumerable<SavedRow> rows) => rows
+    private static List<SavedRow> RowsOf(SettingsImport import) =>
+        [.. import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows)];
+
+    private static UserSwitches SwitchedOffBy(IEnumerable<SavedRow> rows) => rows
         .Aggregate(UserSwitches.None, static (all, row) =>
             Enum.TryParse<UserSwitches>(row.GetValueOrDefault("switches_off"), out var off) ? all | off : all);
 }

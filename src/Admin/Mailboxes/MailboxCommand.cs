@@ -23,6 +23,7 @@ internal static class MailboxCommand
             json.PrintOr(arguments, mailbox, MailboxJson.Default.MailboxView, () => terminal.Table(["", ""], [
                 ["Mailbox", mailbox.Address],
                 ["State", mailbox.Suspended ? "suspended" : "active"],
+                .. (mailbox.SuspendedBy ?? []).Select(static party => new[] { "Suspended by", party }),
                 ["Messages", mailbox.Messages.ToString("N0", CultureInfo.InvariantCulture)],
                 ["Octets", mailbox.Octets.ToString("N0", CultureInfo.InvariantCulture)],
                 ["Quota", Quota(mailbox)],

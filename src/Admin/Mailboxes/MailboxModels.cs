@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -10,4 +11,9 @@ public sealed record MailboxView(
     DateTimeOffset? Oldest,
     DateTimeOffset? Newest,
     [property: Description("The storage quota in bytes; null if unlimited")] long? QuotaOctets = null,
-    [property: Description("Percent of the quota in use, rounded down; null if unlimited")] long? UsedPercent = null);
+    [property: Description("Percent of the quota in use, rounded down; null if unlimited")] long? UsedPercent = null)
+{
+    [Description("Who has suspended this user, apart from the tenant's state; see getSuspension")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? SuspendedBy { get; init; }
+}

@@ -2,11 +2,13 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Mailboxes;
 
-internal sealed class MailboxOperations(CallerDirectory lookup, IDirectoryStore directory, MailboxQuotas quotas)
+internal sealed class MailboxOperations(
+    CallerDirectory lookup, IDirectoryStore directory, MailboxQuotas quotas, SuspensionOperations suspensions)
 {
     public async Task<Outcome<MailboxView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken)
@@ -25,6 +27,10 @@ internal sealed class MailboxOperations(CallerDirectory lookup, IDirectoryStore 
 
         return new MailboxView(
             account.Address, account.Suspended, totals.Messages, totals.Octets, totals.Oldest, totals.Newest,
-            quota.Limits.Storage.Value, QuotaOperations.Percent(totals.Octets, quota.Limits));
+            quota.Limits.Storage.Value, QuotaOperations.Percent(totals.Octets, quota.Limits))
+        {
+            SuspendedBy = !account.Suspended ? null
+                : (await suspensions.FindAsync(caller, address, cancellationToken)).Value?.SuspendedBy,
+        };
     }
 }

@@ -2,8 +2,6 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
-using MailCluster.Admin.Switches;
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
@@ -69,8 +67,7 @@ internal sealed class MovedSettingOperations(
         List<SavedRow> rows = [.. request.Changes.SelectMany(static change => change.Rows)];
         return request.Changes.Count > SettingChanges.CountMax || rows.Exists(static row => row.ContainsValue(null!))
             ? Refusal.Invalid("The request", $"Send at most {SettingChanges.CountMax} changes, and no null in a row.")
-            : ProviderRules.RequireUpgrade(upgrade, rows)
-                ?? SwitchOperations.RequireUpgrade(upgrade, SettingsImportOperations.SwitchedOffBy(rows));
+            : SettingsImportOperations.RequireUpgrade(upgrade, rows);
     }
 
     private async Task<Outcome<Target>> FindAsync(Caller caller, string kind, string name, CancellationToken cancel) =>

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores;
 
@@ -42,6 +43,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// True for the role, even if the token can only read. It does not replace <see cref="Require"/>.
     /// </summary>
     public bool IsHost => Role == Role.HostAdministrator;
+
+    /// <summary>The party whose quotas, switches and suspensions the caller changes.</summary>
+    public Party Party => IsHost ? Party.Host : Party.Tenant;
 
     /// <summary>Passes a warning to the client of this request. Null if nobody would read it.</summary>
     public Action<string>? OnWarning { get; init; }

@@ -4,6 +4,7 @@ using MailCluster.Admin.DnsRecords;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Http.HttpResults;
 
@@ -57,9 +58,9 @@ internal static class ProvisioningEndpoints
     private static void MapItems(RouteGroupBuilder admin)
     {
         admin.Tagged("Users").MapGet("/users/{address}/suspension",
-                (string address, Caller caller, ProvisioningOperations users, CancellationToken cancel) =>
-                    users.FindSuspensionAsync(caller, address, cancel).OkAsync())
-            .Describe("getSuspension", "Shows whether a user is suspended, apart from the tenant's state", 404);
+                (string address, Caller caller, SuspensionOperations users, CancellationToken cancel) =>
+                    users.FindAsync(caller, address, cancel).OkAsync())
+            .Describe("getSuspension", "Shows who has suspended a user, apart from the tenant's state", 404);
         admin.Tagged("Users").MapGet("/users/{address}/app-passwords/{name}",
                 (string address, string name, Caller caller, AppPasswordOperations passwords,
                     CancellationToken cancel) =>

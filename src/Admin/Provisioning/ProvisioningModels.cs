@@ -7,7 +7,7 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Admin.Provisioning;
 
 internal sealed record TenantDefinition(
-    bool Suspended = false,
+    [property: Description("Default: false")] bool? Suspended = null,
     [property: Description(LimitText.SizeForms + ", or none. Default: none")] string? TotalStorage = null,
     [property: Description("A number of users, or none. Default: none")] string? MaxUsers = null,
     [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
@@ -21,7 +21,8 @@ internal sealed record UserDefinition(
     [property: Description("A new user needs this or a hash. Without both, the password stays as it is")]
     string? Password = null,
     [property: Description(NewUser.HashDescription)] string? Hash = null,
-    bool Suspended = false,
+    [property: Description("False resumes the user. Without it, only the caller's own suspension is lifted")]
+    bool? Suspended = null,
     [property: Description("The full name. Without it, the name stays as it is")] string? Name = null);
 
 internal sealed record AliasDefinition(IReadOnlyList<string> Targets);

@@ -11,7 +11,6 @@ using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Provisioning;
@@ -22,17 +21,15 @@ namespace MailCluster.Admin.Provisioning;
 /// </summary>
 internal sealed class ProvisioningOperations(
     CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
-    AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, ExportStore accounts,
-    IQuotaStore limits, AdministratorOperations administrators, AdministratorStore administratorStore,
+    AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, SuspensionOperations suspensions,
+    ReplacedHashStore replaced, AdministratorOperations administrators, AdministratorStore administratorStore,
     NameOperations names, NewPasswords hasher)
 {
-    private const string Inherit = "inherit";
-
     public async Task<Outcome<Provisioned<TenantView>>> PutTenantAsync(
         Caller caller, string name, TenantDefinition wanted, CancellationToken cancellationToken)
     {
         var change = new TenantChange(
-            wanted.Suspended, wanted.TotalStorage ?? "none", wanted.MaxUsers ?? "none", wanted.Dmarc ?? "junk",
+            wanted.Suspended ?? false, wanted.TotalStorage ?? "none", wanted.MaxUsers ?? "none", wanted.Dmarc ?? "junk",
             wanted.SearchIndex);
         var terms = TenantOperations.Apply(new TenantTerms(), change);
         if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(name) ?? terms.Refusal) is { } refusal)
@@ -43,7 +40,10 @@ internal sealed class ProvisioningOperations(
         var added = await lookup.FindTenantAsync(caller, name, cancellationToken) is null && !(await tenants.AddAsync(
             caller, new(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex),
             cancellationToken)).IsRefused;
-        return (await lookup.FindTenantAsync(caller, name, cancellationToken))?.Terms != terms.Value
+        var old = (await lookup.FindTenantAsync(caller, name, cancellationToken))?.Terms;
+        caller.Warn(old is { IsSuspended: true } && wanted.Suspended is null
+            ? $"The request omits \"suspended\", so it resumes {name}. PATCH keeps omitted fields." : null);
+        return old != terms.Value
             && await tenants.ChangeAsync(caller, name, change, cancellationToken) is { } failure
                 ? failure
                 : Of(await tenants.FindAsync(caller, name, cancellationToken), added);
@@ -90,23 +90,25 @@ internal sealed class ProvisioningOperations(
             return invalid;
         }
 
-        if (!found.Value.IsNew && !HasPassword(user, wanted) && await users.SetPasswordAsync(
-            caller, address, new(wanted.Password, wanted.Hash), cancellationToken) is { } refusal)
+        if (!found.Value.IsNew && !await HasPasswordAsync(user, wanted, cancellationToken)
+            && await users.SetPasswordAsync(caller, address, new(wanted.Password, wanted.Hash), cancellationToken)
+                is { } refusal)
         {
             return refusal;
         }
 
-        return await IsSuspendedAsync(user, cancellationToken) != wanted.Suspended
-            && await users.SuspendAsync(caller, address, wanted.Suspended, cancellationToken) is { } failure
-                ? failure
-                : Of(await users.FindAsync(caller, address, cancellationToken), found.Value.IsNew);
-    }
+        var failure = await (wanted.Suspended is { } isSuspended
+            ? suspensions.SetAsync(caller, address, new(isSuspended), cancellationToken)
+            : suspensions.SetOwnAsync(caller, address, caller.Party, isSuspended: false, cancellationToken));
+        if (failure is { Kind: not RefusalKind.Conflict })
+        {
+            return failure;
+        }
 
-    /// <summary>Returns the user's own state. <see cref="UserView.Suspended"/> includes that of the tenant.</summary>
-    public Task<Outcome<Suspension>> FindSuspensionAsync(
-        Caller caller, string address, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<Suspension>(async user =>
-            new Suspension(await IsSuspendedAsync(user, cancellationToken)));
+        // A leaver must not fail a nightly run over all users. The response shows the state.
+        caller.Warn(failure?.Detail);
+        return Of(await users.FindAsync(caller, address, cancellationToken), found.Value.IsNew);
+    }
 
     public async Task<Outcome<Provisioned<AliasView>>> PutAliasAsync(
         Caller caller, string address, AliasDefinition wanted, CancellationToken cancellationToken)
@@ -174,24 +176,9 @@ internal sealed class ProvisioningOperations(
 
     /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
     public async Task<Outcome<QuotaView>> PutQuotaAsync(
-        Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
-    {
-        if (caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant) is { } denied)
-        {
-            return denied;
-        }
-
-        wanted = new(wanted.Storage ?? Inherit, wanted.Warning ?? Inherit, wanted.Retention ?? Inherit);
-        var found = await quotas.FindAsync(caller, level, name, cancellationToken);
-        if (found.IsRefused || await HasLimitsAsync(level, found.Value.Name, wanted, cancellationToken))
-        {
-            return found;
-        }
-
-        return await quotas.ChangeAsync(caller, level, name, wanted, cancellationToken) is { } refusal
-            ? refusal
-            : await quotas.FindAsync(caller, level, name, cancellationToken);
-    }
+        Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken) =>
+        await quotas.ReplaceAsync(caller, level, name, wanted, mayShorten: true, cancellationToken)
+        ?? await quotas.FindAsync(caller, level, name, cancellationToken);
 
     /// <summary>Creates the resource unless it exists, or a concurrent request has just created it.</summary>
     private static async Task<Outcome<Provisioned<T>>> CreateAsync<T>(
@@ -214,42 +201,25 @@ internal sealed class ProvisioningOperations(
         where T : class => outcome.IsRefused ? outcome.Refusal : new Provisioned<T>(outcome.Value, isNew);
 
     /// <summary>Setting the same password again would end the user's console sessions.</summary>
-    private static bool HasPassword(AccountRecord user, UserDefinition wanted) => wanted switch
-    {
-        { Password: null, Hash: null } => true,
-        { Password: { } password, Hash: null } => Matches(user.Keys, password),
-        { Password: null, Hash: { } hash } => ForeignPassword.Parse(hash, out _) switch
+    private async Task<bool> HasPasswordAsync(AccountRecord user, UserDefinition wanted, CancellationToken cancel) =>
+        wanted switch
         {
-            ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
-            ForeignPassword.Keys keys =>
-                user.Keys is { } own && ScramKeysText.Write(own) == ScramKeysText.Write(keys.Value),
-            ForeignPassword.Hash importedHash => importedHash.Value.Text == user.ForeignHash,
+            { Password: null, Hash: null } => true,
+            { Password: { } password, Hash: null } => Matches(user.Keys, password),
+            { Password: null, Hash: { } hash } => ForeignPassword.Parse(hash, out _) switch
+            {
+                ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
+                ForeignPassword.Keys keys => await HasHashAsync(user, ScramKeysText.Write(keys.Value), cancel),
+                ForeignPassword.Hash imported => await HasHashAsync(user, imported.Value.Text, cancel),
+                _ => false,
+            },
             _ => false,
-        },
-        _ => false,
-    };
+        };
+
+    private async Task<bool> HasHashAsync(AccountRecord user, string hash, CancellationToken cancel) =>
+        hash == (user.Keys is { } own ? ScramKeysText.Write(own) : user.ForeignHash)
+        || await replaced.MatchesAsync(user, hash, cancel);
 
     private static bool Matches(ScramKeys? stored, string password) =>
         stored is { } keys && PasswordText.TryPrepare(password, out _) && ScramSha256.Matches(keys, password);
-
-    private async Task<bool> IsSuspendedAsync(AccountRecord user, CancellationToken cancellationToken) =>
-        await accounts.ListUsersAsync(new(user.Domain, user.Tenant, user.DomainName), user.Id, cancellationToken)
-            .AnyAsync(static row => row.IsSuspended, cancellationToken);
-
-    private async Task<bool> HasLimitsAsync(
-        QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
-    {
-        var at = name.LastIndexOf('@');
-        var own = level switch
-        {
-            QuotaLevel.Tenant => (await limits.FindAsync(new LimitTarget.Tenant(name), cancellationToken))?.Tenant,
-            QuotaLevel.Domain => (await limits.FindAsync(new LimitTarget.Domain(name), cancellationToken))?.Domain,
-            _ => (await limits.FindAsync(new LimitTarget.Account(name[..at], name[(at + 1)..]), cancellationToken))
-                ?.Mailbox,
-        };
-        return LimitText.TryStorage(wanted.Storage!, out var storage)
-            && LimitText.TryPercent(wanted.Warning!, out var warning)
-            && LimitText.TryDays(wanted.Retention!, MailboxLimits.RetentionDaysMax, out var retention)
-            && own == new MailboxLimits(storage, (int?)warning, (int?)retention);
-    }
 }

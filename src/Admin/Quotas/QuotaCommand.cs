@@ -39,9 +39,9 @@ internal static class QuotaCommand
             var quota = await client.GetAsync(Path(arguments), QuotaJson.Default.QuotaView, cancellationToken);
             json.PrintOr(arguments, quota, QuotaJson.Default.QuotaView, () => terminal.Table(["", "", "From"], [
                 ["Name", quota.Name, ""],
-                ["Storage", quota.Storage.Value is { } storage ? Size(storage) : "unlimited", quota.Storage.From],
+                .. Rows("Storage", quota.Storage, static value => value is { } size ? Size(size) : "unlimited"),
                 ["Warning", quota.Warning.Value is { } percent ? $"at {percent} %" : "none", quota.Warning.From],
-                ["Retention", quota.Retention.Value is { } days ? $"{days} days" : "forever", quota.Retention.From],
+                .. Rows("Retention", quota.Retention, static value => value is { } days ? $"{days} days" : "forever"),
                 .. Used(quota),
             ], ""));
         });
@@ -103,6 +103,16 @@ internal static class QuotaCommand
             var (_, domain) => ("domains", domain!),
         };
         return $"quotas/{kind}/{AdminClient.Escape(name)}";
+    }
+
+    private static IEnumerable<string[]> Rows(string title, LimitView limit, Func<long?, string> write)
+    {
+        yield return [title, write(limit.Value), limit.From];
+        if (limit.OfTenant() is { } own)
+        {
+            yield return ["  set by the host", write(limit.HostValue), limit.OfHost().From];
+            yield return ["  set by the tenant", write(own.Value), own.From];
+        }
     }
 
     private static IEnumerable<string[]> Used(QuotaView quota)

@@ -1,11 +1,37 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
 
 public sealed record LimitView(
     [property: Description("The limit, or null if there is none")] long? Value,
-    [property: Description("Where the limit is set: configuration, tenant, domain or mailbox")] string From);
+    [property: Description("Where the limit is set: configuration, tenant, domain or mailbox")] string From)
+{
+    [Description("Whose value applies: host or tenant. Omitted with the next four if the tenant has set none")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? SetBy { get; init; }
+
+    [Description("The host's limit; omitted if it is unlimited")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? HostValue { get; init; }
+
+    [Description("Where the host's limit is set")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HostFrom { get; init; }
+
+    [Description("The tenant's own limit; omitted if it is unlimited")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? TenantValue { get; init; }
+
+    [Description("Where the tenant's own limit is set: domain or mailbox")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? TenantFrom { get; init; }
+
+    internal LimitView OfHost() => HostFrom is null ? this : new(HostValue, HostFrom);
+
+    internal LimitView? OfTenant() => TenantFrom is null ? null : new(TenantValue, TenantFrom);
+}
 
 public sealed record QuotaView(
     string Name,

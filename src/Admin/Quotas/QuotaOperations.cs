@@ -1,8 +1,10 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 
@@ -17,7 +19,8 @@ internal enum QuotaLevel
 }
 
 /// <summary>Manages the storage quota, warning level and retention time of tenants, domains and mailboxes.</summary>
-internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas)
+internal sealed class QuotaOperations(
+    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas, ClusterUpgrade upgrade)
 {
     /// <summary>The title of the refusal that asks for a confirmation.</summary>
     public const string ShorterRetention = "The retention time would be shorter";
@@ -41,127 +44,99 @@ internal sealed class QuotaOperations(CallerDirectory lookup, IQuotaStore store,
             return Refusal.NotFound(NameOf(level), name);
         }
 
-        var limits = quotas.Of(levels);
+        var limits = quotas.ByParty(levels);
         long? used = levels.Id is { } mailbox ? await store.UsedOctetsAsync(mailbox, cancellationToken) : null;
         return new QuotaView(
             levels.Name, View(limits.Storage), View(limits.Warning), View(limits.Retention), used,
-            Percent(used, limits));
+            Percent(used, limits.InForce));
     }
 
+    /// <summary>Changes the caller's values that the request names.</summary>
     public Task<Refusal?> ChangeAsync(
         Caller caller, QuotaLevel level, string name, NewLimits asked, CancellationToken cancellationToken) =>
-        ChangeAsync(caller, level, name, asked, mayShorten: true, cancellationToken);
+        SetAsync(caller, level, name, asked, isWhole: false, mayShorten: true, cancellationToken);
 
+    /// <summary>Sets all of the caller's values. An omitted one is inherited, and a repeat changes nothing.</summary>
     /// <param name="mayShorten">If false, a shorter retention time is refused, because it removes mail.</param>
-    public async Task<Refusal?> ChangeAsync(
+    public Task<Refusal?> ReplaceAsync(
         Caller caller, QuotaLevel level, string name, NewLimits asked, bool mayShorten,
+        CancellationToken cancellationToken) =>
+        SetAsync(caller, level, name, asked, isWhole: true, mayShorten, cancellationToken);
+
+    /// <summary>Whether a tenant may make this change: the host's quota and retention time must not grow.</summary>
+    public static bool MayLower(PartyLimits old, PartyLimits now) =>
+        old.Storage.HostAllows(now.Storage.OfHost.Value) && old.Retention.HostAllows(now.Retention.OfHost.Value);
+
+    private static string NameOf(LimitLevel level) => level.ToString().ToLowerInvariant();
+
+    private static LimitView View(PartyLimit limit)
+    {
+        var view = new LimitView(limit.InForce.Limit.Value, NameOf(limit.InForce.Level));
+        return limit.OfTenant.Value is null ? view : view with
+        {
+            SetBy = limit.InForce.Party.Name(),
+            HostValue = limit.OfHost.Limit.Value,
+            HostFrom = NameOf(limit.OfHost.Level),
+            TenantValue = limit.OfTenant.Limit.Value,
+            TenantFrom = NameOf(limit.OfTenant.Level),
+        };
+    }
+
+    private async Task<Refusal?> SetAsync(
+        Caller caller, QuotaLevel level, string name, NewLimits asked, bool isWhole, bool mayShorten,
         CancellationToken cancellationToken)
     {
-        long? storage = null;
-        long? warning = null;
-        long? retention = null;
-        if (caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant) is { } denied)
+        var at = level switch
         {
-            return denied;
-        }
-
-        if (asked.Storage is { } storageText && !LimitText.TryStorage(storageText, out storage))
-        {
-            return Refusal.Invalid("\"storage\"", $"{LimitText.SizeForms}, none or inherit is expected.");
-        }
-
-        if (asked.Warning is { } warningText && !LimitText.TryPercent(warningText, out warning))
-        {
-            return Refusal.Invalid("\"warning\"", "Use a percentage from 1 to 100, none or inherit.");
-        }
-
-        if (asked.Retention is { } retentionText
-            && !LimitText.TryDays(retentionText, MailboxLimits.RetentionDaysMax, out retention))
-        {
-            return Refusal.Invalid(
-                "\"retention\"",
-                $"Use 1 to {MailboxLimits.RetentionDaysMax} whole days (30, 30d, 4w, 1y), none or inherit.");
-        }
-
-        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target
-            || await store.FindAsync(target.Limits, cancellationToken) is not { } levels)
-        {
-            return Refusal.NotFound(NameOf(level), name);
-        }
-
-        if (Check(caller, quotas.Of(levels), quotas.Of(With(levels, level, Apply)), mayShorten) is { } refusal)
+            QuotaLevel.Tenant => LimitLevel.Tenant,
+            QuotaLevel.Domain => LimitLevel.Domain,
+            _ => LimitLevel.Mailbox,
+        };
+        var change = new LimitChange(caller.Party, at, asked, isWhole, hasOldNodes: !upgrade.IsPast07);
+        if ((caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant)
+            ?? change.Parse()) is { } refusal)
         {
             return refusal;
         }
 
-        using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, levels.Name, target.Account);
-        return Refusal.From(await store.ChangeAsync(target.Limits, Change, cancellationToken), NameOf(level), name);
-
-        MailboxLimits Apply(MailboxLimits old) => new(
-            asked.Storage is null ? old.StorageOctets : storage,
-            asked.Warning is null ? old.WarningPercent : (int?)warning,
-            asked.Retention is null ? old.RetentionDays : (int?)retention);
-
-        MailboxLimits Change(MailboxLimits old)
+        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target)
         {
-            var now = Apply(old);
-            audit.Set("storage", Text(old.StorageOctets), Text(now.StorageOctets))
-                .Set("warning", Text(old.WarningPercent), Text(now.WarningPercent))
-                .Set("retention", Text(old.RetentionDays), Text(now.RetentionDays));
-            return now;
+            return Refusal.NotFound(NameOf(level), name);
         }
-    }
 
-    /// <summary>Whether a tenant may make this change: neither the quota nor the retention time may grow.</summary>
-    public static bool MayLower(EffectiveLimits old, EffectiveLimits now) =>
-        (now.Storage.Value ?? long.MaxValue) <= (old.Storage.Value ?? long.MaxValue)
-        && (now.Retention.Value ?? long.MaxValue) <= (old.Retention.Value ?? long.MaxValue);
-
-    private static LimitLevels With(LimitLevels levels, QuotaLevel level, Func<MailboxLimits, MailboxLimits> change) =>
-        level switch
+        using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, target.Name, target.Account);
+        if (await parties.ChangeAsync(
+                target.Limits, at, levels => change.Apply(quotas.ByParty(levels), mayShorten, audit), cancellationToken)
+            == DirectoryChange.NotFound || change.Refusal is not null)
         {
-            QuotaLevel.Tenant => levels with { Tenant = change(levels.Tenant) },
-            QuotaLevel.Domain => levels with { Domain = change(levels.Domain) },
-            _ => levels with { Mailbox = change(levels.Mailbox) },
-        };
+            return change.Refusal ?? Refusal.NotFound(NameOf(level), name);
+        }
 
-    private static Refusal? Check(Caller caller, EffectiveLimits old, EffectiveLimits now, bool mayShorten) =>
-        !caller.IsHost && !MayLower(old, now)
-            ? Refusal.Forbidden("Only the host can raise a storage quota or a retention time.")
-        : !mayShorten && now.Retention.Value is { } days && days < (old.Retention.Value ?? long.MaxValue)
-            ? Refusal.Conflict(
-                ShorterRetention,
-                $"This removes mail from the inbox once it is {days} day{(days == 1 ? "" : "s")} old, including the "
-                + "mail that is there now. Nothing was saved yet. Confirm it below and save again.")
-        : null;
+        change.Warnings.ForEach(caller.Warn);
+        if (level != QuotaLevel.Mailbox && change.NewDays is > 0 and var days && await parties.HasLongerRetentionAsync(
+            target.Tenant, level == QuotaLevel.Domain ? target.Name : null, caller.IsHost ? Party.Tenant : Party.Host,
+            days, cancellationToken))
+        {
+            caller.Warn(caller.IsHost
+                ? "The tenant has set longer retention times for some mailboxes. They cannot exceed the host's."
+                : "Some mailboxes keep a longer retention time that the host has set. Shorten it for each of them.");
+        }
 
-    private static object Text(long? limit) => limit switch
-    {
-        null => "inherit",
-        MailboxLimits.None => "none",
-        _ => limit,
-    };
-
-    private static LimitView View(EffectiveLimit limit) => new(limit.Value, limit.From switch
-    {
-        LimitLevel.Tenant => "tenant",
-        LimitLevel.Domain => "domain",
-        LimitLevel.Mailbox => "mailbox",
-        _ => "configuration",
-    });
+        return null;
+    }
 
     /// <summary>Uses the stored name, because the caller may have written a domain in its other IDN form.</summary>
     private async ValueTask<Target?> TargetAsync(
         Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken) => level switch
         {
             QuotaLevel.Tenant when await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant =>
-                new(new LimitTarget.Tenant(tenant.Name), tenant.Id, null),
+                new(new LimitTarget.Tenant(tenant.Name), tenant.Name, tenant.Id, null),
             QuotaLevel.Domain when await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain =>
-                new(new LimitTarget.Domain(domain.Name), domain.Tenant, null),
+                new(new LimitTarget.Domain(domain.Name), domain.Name, domain.Tenant, null),
             QuotaLevel.Mailbox when await lookup.FindUserAsync(caller, name, cancellationToken) is { } user =>
-                new(new LimitTarget.Account(user.LocalPart, user.DomainName), user.Tenant, user.Id),
+                new(new LimitTarget.Account(user.LocalPart, user.DomainName), user.Address, user.Tenant, user.Id),
             _ => null,
         };
 
-    private sealed record Target(LimitTarget Limits, TenantId Tenant, AccountId? Account);
+    private sealed record Target(LimitTarget Limits, string Name, TenantId Tenant, AccountId? Account);
 }

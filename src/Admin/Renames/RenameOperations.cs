@@ -200,7 +200,7 @@ internal sealed class RenameOperations(
         return !caller.IsHost && domain.Id != user.Domain
             && await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is { } old
             && await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is { } there
-            && !QuotaOperations.MayLower(quotas.Of(old), quotas.Of(old with { Domain = there.Domain }))
+            && !QuotaOperations.MayLower(quotas.ByParty(old), quotas.ByParty(old with { Domain = there.Domain }))
                 ? Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.")
                 : null;
     }

@@ -15,7 +15,8 @@ namespace MailCluster.Admin.Scim;
 /// its own.
 /// </summary>
 internal sealed class ScimUsers(
-    ScimStore store, CallerDirectory lookup, UserOperations users, NameOperations names, RenameOperations renames)
+    ScimStore store, CallerDirectory lookup, UserOperations users, NameOperations names, RenameOperations renames,
+    SuspensionOperations suspensions)
     : IScimResources
 {
     public async Task<ScimReply> ListAsync(ScimRequest request, IReadOnlyList<ScimFilter> filter)
@@ -69,7 +70,8 @@ internal sealed class ScimUsers(
         var before = isWhole ? new(id, user.UserName, user.IsActive) : user;
         var error = before.TryApply(changes, out var wanted);
         var refusal = wanted.IsActive == user.IsActive || (error is not null && wanted.IsActive) ? null
-            : await users.SuspendAsync(request.Caller, user.UserName!, !wanted.IsActive, request.Cancel);
+            : await suspensions.SetOwnAsync(
+                request.Caller, user.UserName!, Shared.Accounts.Party.Provider, !wanted.IsActive, request.Cancel);
         return error is not null ? ScimReply.Of(error)
             : (refusal ?? await WriteAsync(request, user, wanted)) is { } refused ? ScimReply.Of(refused)
             : await GetAsync(request, id);

@@ -53,7 +53,9 @@ internal static class SwitchCommand
     {
         foreach (var one in view.Items)
         {
-            terminal.Line($"{one.Name}: {(one.IsOn ? "on" : "off")}{(one.Setting == "default" ? " (default)" : "")}");
+            terminal.Line(
+                $"{one.Name}: {(one.IsOn ? "on" : "off")}{(one.Setting == "default" ? " (default)" : "")}"
+                + (one.Describe() is { } parties ? $", {parties}" : ""));
         }
     }
 }

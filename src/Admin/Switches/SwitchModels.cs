@@ -24,9 +24,17 @@ internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
 
 internal sealed record SwitchView(
     string Name,
-    [property: Description("on, off or default")] string Setting,
-    [property: Description("The setting, or else the default")] bool IsOn,
-    [property: Description("For a user, the tenant's setting")] bool IsOnByDefault);
+    [property: Description("on, off or default: the stricter of both parties' settings")] string Setting,
+    [property: Description("Whether both the host and the tenant allow it")] bool IsOn,
+    [property: Description("For a user, the tenant's setting")] bool IsOnByDefault,
+    [property: Description("The host's setting: on, off or default")] string? Host = null,
+    [property: Description("The tenant's setting: on, off or default")] string? Tenant = null,
+    [property: Description("Who has turned it off, here or by default: host, tenant or both")]
+    IReadOnlyList<string>? OffBy = null)
+{
+    /// <summary>Returns a text such as "by the host", or null if the switch is on.</summary>
+    public string? Describe() => OffBy is [_, ..] ? $"by the {string.Join(" and the ", OffBy)}" : null;
+}
 
 internal sealed record SwitchesView(IReadOnlyList<SwitchView> Items);
 
@@ -38,12 +46,20 @@ internal sealed record SwitchChange(
     [property: Description("The switches to turn off")] IReadOnlyList<string>? Off = null,
     [property: Description("The switches that follow the default again")] IReadOnlyList<string>? Default = null)
 {
+    /// <summary>A form sends every switch, and its "default" removes only the caller's own setting.</summary>
+    internal bool IsForm { get; init; }
+
     /// <param name="settingOf">Returns "on", "off" or "default" for a name. Anything else changes nothing.</param>
     public static SwitchChange From(Func<string, string?> settingOf)
     {
         var names = NamedSwitch.All.Select(static one => one.Name).ToLookup(settingOf);
         return new([.. names["on"]], [.. names["off"]], [.. names["default"]]);
     }
+
+    public static SwitchChange FromForm(Func<string, string?> settingOf) => From(settingOf) with { IsForm = true };
+
+    public bool? SettingOf(string name) =>
+        On?.Contains(name) == true ? true : Off?.Contains(name) == true ? false : null;
 
     public string[] Names() => [.. On ?? [], .. Off ?? [], .. Default ?? []];
 }

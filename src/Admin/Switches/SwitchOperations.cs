@@ -1,6 +1,7 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
@@ -25,19 +26,15 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
         {
             caller.Warn(user.IsContained ? "The account is contained, so all is off until it is released." : null);
             using var audit = caller.Audit("user.switches", user);
-            return Refusal.From(
-                await store.ChangeAsync(user.Tenant, user, old => Apply(old, change, audit), cancel), "user", address);
+            return Refusal.From(await SetAsync(caller, user.Tenant, user, change, audit, cancel), "user", address);
         });
 
     public Task<Refusal?> SetTenantAsync(Caller caller, string name, SwitchChange change, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancel).Validate(() => Check(change))
         .RunAsync(async tenant =>
         {
-            // For a tenant, on is the default.
-            var own = new SwitchChange(null, change.Off, [.. change.On ?? [], .. change.Default ?? []]);
             using var audit = caller.Audit("tenant.switches", tenant.Id, tenant.Name);
-            return Refusal.From(
-                await store.ChangeAsync(tenant.Id, null, old => Apply(old, own, audit), cancel), "tenant", name);
+            return Refusal.From(await SetAsync(caller, tenant.Id, null, change, audit, cancel), "tenant", name);
         });
 
     /// <summary>Returns null if all nodes know the switches.</summary>
@@ -58,31 +55,64 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
             : Refusal.Invalid("The list of switches", $"Name one or more, each once: {string.Join(", ", known)}.");
     }
 
-    private static StoredSwitches Apply(StoredSwitches old, SwitchChange change, AuditEntry audit)
+    private async Task<DirectoryChange> SetAsync(
+        Caller caller, TenantId tenant, AccountRecord? user, SwitchChange change, AuditEntry audit,
+        CancellationToken cancel)
     {
-        var others = ~BitsOf(change.Names());
-        var now = old with
-        {
-            On = (old.On & others) | BitsOf(change.On ?? []),
-            Off = (old.Off & others) | BitsOf(change.Off ?? []),
-        };
-        foreach (var one in NamedSwitch.All)
-        {
-            audit.Set(one.Name, SettingOf(old, one.Bit), SettingOf(now, one.Bit));
-        }
+        HashSet<string?> warnings = [];
+        var done = await store.ChangeAsync(
+            tenant, user,
+            old => NamedSwitch.All.IntersectBy(change.Names(), static one => one.Name).Aggregate(old, Set), cancel);
+        warnings.ToList().ForEach(caller.Warn);
+        return done;
 
-        return now;
+        PartySwitches Set(PartySwitches old, NamedSwitch one)
+        {
+            var (bit, isOn) = (one.Bit, change.SettingOf(one.Name));
+            if (change.IsForm && isOn == old.Of(caller.Party).SettingOf(bit))
+            {
+                return old;
+            }
+
+            // Nodes of version 0.7.0 read only the tenant's switches.
+            var party = upgrade.IsPast07 ? caller.Party : Party.Tenant;
+
+            // For a tenant, on is the default.
+            var stored = user is null && isOn == true ? null : isOn;
+            var now = old.With(caller.Party, bit, null).With(party, bit, stored);
+            now = caller.IsHost && (isOn == true || !change.IsForm) ? now.Overruled(bit, stored) : now;
+            audit.Set(one.Name, Text(old.Of(party).SettingOf(bit)), Text(now.Of(party).SettingOf(bit)));
+            if (party == Party.Host)
+            {
+                audit.Set($"tenant.{one.Name}", Text(old.Tenant.SettingOf(bit)), Text(now.Tenant.SettingOf(bit)));
+            }
+
+            var other = party == Party.Host ? Party.Tenant : Party.Host;
+            warnings.Add(
+                party != caller.Party && isOn == false
+                    ? "The cluster is being upgraded, so the tenant can undo this. Repeat it after the upgrade."
+                : !now.IsOffBy(party, bit) && now.IsOffBy(other, bit)
+                    ? $"The switch {one.Name} stays off, because the {other.Name()} has turned it off."
+                : old.IsOffBy(other, bit) && !now.IsOffBy(other, bit)
+                    ? $"The {other.Name()} had turned {one.Name} off. That no longer applies here." : null);
+            return now;
+        }
     }
 
     private static UserSwitches BitsOf(IReadOnlyList<string> names) => NamedSwitch.All
         .Where(one => names.Contains(one.Name)).Aggregate(UserSwitches.None, static (bits, one) => bits | one.Bit);
 
-    private static string SettingOf(StoredSwitches stored, UserSwitches bit) =>
-        stored.Off.HasFlag(bit) ? "off" : stored.On.HasFlag(bit) ? "on" : "default";
+    private static string Text(bool? isOn) => isOn is null ? "default" : isOn.Value ? "on" : "off";
 
-    private static SwitchesView View(StoredSwitches stored) => new(
+    private static SwitchesView View(PartySwitches stored) => new(
     [
-        .. NamedSwitch.All.Select(one => new SwitchView(
-            one.Name, SettingOf(stored, one.Bit), stored.IsOn(one.Bit), !stored.OffByDefault.HasFlag(one.Bit))),
+        .. from one in NamedSwitch.All
+        let host = stored.Host.SettingOf(one.Bit)
+        let tenant = stored.Tenant.SettingOf(one.Bit)
+        let offBy = (Party.Host | Party.Tenant).Each().Where(party => stored.IsOffBy(party, one.Bit))
+        select new SwitchView(
+            one.Name, Text(host == false ? host : tenant ?? host), stored.IsOn(one.Bit),
+            !(stored.Host.OffByDefault | stored.Tenant.OffByDefault).HasFlag(one.Bit), Text(host), Text(tenant),
+            [.. offBy.Select(Parties.Name)]),
     ]);
 }

@@ -76,6 +76,8 @@ internal sealed class ImportOperations(
             {
                 ConfinedTo = caller.Tenant,
                 Owners = owners,
+                QuotasBy = quotas.PartyOf(caller),
+                SuspensionsBy = import.Export is null ? caller.Party : Party.Unrecorded,
                 OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),
                 Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),
                 KeepsExisting = import.KeepsExisting,
@@ -83,11 +85,9 @@ internal sealed class ImportOperations(
             },
             cancellationToken);
         faults.AddRange(result.Faults.Select(fault => new ImportNote(fault.Line, fault.Reason)));
-        string[] withoutPassword =
-        [
-            .. result.Added.Where(static user => user is { Keys: null, ForeignHash: null, Suspended: false })
-                .Select(static user => $"{user.LocalPart}@{user.Domain}"),
-        ];
+        var withoutPassword = result.Added
+            .Where(static user => user is { Keys: null, ForeignHash: null, Suspended: false })
+            .Select(static user => $"{user.LocalPart}@{user.Domain}").ToArray();
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
             [.. warnings, .. WarningsOf(result), .. await WarningsAsync(caller, users, aliases, cancellationToken)])

@@ -1,16 +1,20 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
 using MailCluster.Frontend.Admin;
-using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.UserImports;
 
 /// <summary>Keeps a tenant from using an import to give a mailbox more storage than its domain allows.</summary>
-internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas)
+internal sealed class ImportQuotas(
+    CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas, ClusterUpgrade upgrade)
 {
+    /// <summary>Returns whose values the quotas become. Nodes of version 0.7.0 read only the host's.</summary>
+    public Party PartyOf(Caller caller) => upgrade.IsPast07 ? caller.Party : Party.Host;
+
     public async Task CheckAsync(
         Caller caller, ImmutableArray<ImportedUser> users, List<ImportNote> faults, CancellationToken cancellationToken)
     {
@@ -22,8 +26,7 @@ internal sealed class ImportQuotas(CallerDirectory lookup, IQuotaStore store, Ma
             {
                 faults.AddRange(
                     from user in domain
-                    let wanted = levels with { Mailbox = new MailboxLimits(user.StorageOctets, null, null) }
-                    where !QuotaOperations.MayLower(quotas.Of(levels), quotas.Of(wanted))
+                    where !quotas.ByParty(levels).Storage.HostAllows(user.StorageOctets)
                     select new ImportNote(
                         user.Line, $"the quota is above that of {owned.Name}, and only the host can raise it"));
             }

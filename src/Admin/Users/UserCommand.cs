@@ -125,16 +125,18 @@ internal static class UserCommand
     {
         var address = CommandArguments.User();
         var undo = new Option<bool>("--undo") { Description = "Lets the user log in again" };
-        var command = new Command("suspend", "Suspends a user; the stored mail is kept") { address, undo };
+        var party = new Option<string?>("--party") { Description = "Changes only this party's suspension" }
+            .AcceptOnlyFromAmong("host", "tenant", "directory", "provider");
+        var command = new Command("suspend", "Suspends a user; the stored mail is kept") { address, undo, party };
         command.SetExamples("user suspend ann@example.test", "user suspend ann@example.test --undo");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var user = arguments.GetRequiredValue(address);
-            var suspended = !arguments.GetValue(undo);
-            await client.SendAsync(
-                HttpMethod.Put, $"users/{AdminClient.Escape(user)}/suspension", new Suspension(suspended),
-                UserJson.Default.Suspension, cancellationToken);
-            terminal.Line(suspended ? $"User {user} is suspended." : $"User {user} can log in again.");
+            var path = $"users/{AdminClient.Escape(user)}/suspension";
+            var wanted = new Suspension(!arguments.GetValue(undo)) { Party = arguments.GetValue(party) };
+            await client.SendAsync(HttpMethod.Put, path, wanted, UserJson.Default.Suspension, cancellationToken);
+            var now = await client.GetAsync(path, UserJson.Default.Suspension, cancellationToken);
+            terminal.Line(now.Suspended ? $"User {user} is suspended." : $"User {user} can log in again.");
         });
     }
 

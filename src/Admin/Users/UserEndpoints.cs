@@ -28,9 +28,10 @@ internal static class UserEndpoints
             .Describe("setPassword", "Sets a user's password", 404)
             .WithDescription("The old password stops working immediately. Open sessions continue.");
         api.MapPut("/users/{address}/suspension",
-                (string address, Suspension wanted, Caller caller, UserOperations users, CancellationToken cancel) =>
-                    users.SuspendAsync(caller, address, wanted.Suspended, cancel).NoContentAsync())
-            .Describe("suspendUser", "Suspends or resumes a user", 404)
+                (string address, Suspension wanted, Caller caller, SuspensionOperations suspensions,
+                    CancellationToken cancel) =>
+                    suspensions.SetAsync(caller, address, wanted, cancel).NoContentAsync())
+            .Describe("suspendUser", "Suspends or resumes a user", 404, 409)
             .WithDescription("A suspended user cannot log in, receive, forward or send. The mailbox keeps its mail.");
         api.MapDelete("/users/{address}",
                 (string address, bool? forGood, Caller caller, UserOperations users, CancellationToken cancel) =>

@@ -63,4 +63,13 @@ public sealed record NewUser(
 public sealed record NewPassword(
     string? Password = null, [property: Description(NewUser.HashDescription)] string? Hash = null);
 
-public sealed record Suspension(bool Suspended);
+public sealed record Suspension(bool Suspended)
+{
+    [Description("In a request, changes only this party's suspension. Only the host can name another than its own")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Party { get; init; }
+
+    [Description("In a response, who has suspended the user: host, tenant, directory, provider or unrecorded")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? SuspendedBy { get; init; }
+}

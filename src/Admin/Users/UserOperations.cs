@@ -9,13 +9,12 @@ using MailCluster.Admin.References;
 using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
-    SuspensionStore suspensions, Invitations invitations, NewPasswords hasher, ReferenceOperations references,
+    SuspensionOperations suspensions, Invitations invitations, NewPasswords hasher, ReferenceOperations references,
     PasswordRuleOperations rule)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
@@ -135,14 +134,7 @@ internal sealed class UserOperations(
 
     public Task<Refusal?> SuspendAsync(
         Caller caller, string address, bool isSuspended, CancellationToken cancellationToken) =>
-        lookup.User(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async user =>
-        {
-            using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user);
-            var change = await suspensions.SetAsync(user, isSuspended, caller.IsHost, audit, cancellationToken);
-            return change == DirectoryChange.Conflict
-                ? Refusal.Forbidden($"The host has suspended {user.Address}, so only the host can resume this user.")
-                : Refusal.From(change, "user", address);
-        });
+        suspensions.SetAsync(caller, address, new(isSuspended), cancellationToken);
 
     /// <param name="forGood">Also erases users of this name that were removed earlier. Nothing can be restored.</param>
     public async Task<Refusal?> RemoveAsync(

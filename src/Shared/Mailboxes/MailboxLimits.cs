@@ -35,7 +35,7 @@ public sealed record MailboxLimits(long? StorageOctets, int? WarningPercent, int
 public readonly record struct EffectiveLimit(long? Value, LimitLevel From);
 
 /// <summary>
-/// The limits of one mailbox after inheritance. For each limit, the most specific level that sets it wins.
+/// The limits of one mailbox after inheritance. The stricter of the host's and the tenant's values applies.
 /// </summary>
 public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warning, EffectiveLimit Retention)
 {
@@ -47,14 +47,8 @@ public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warn
     };
 
     public static EffectiveLimits Of(
-        MailboxLimits configuration, MailboxLimits tenant, MailboxLimits domain, MailboxLimits mailbox)
-    {
-        ReadOnlySpan<MailboxLimits> levels = [configuration, tenant, domain, mailbox];
-        return new(
-            MostSpecific(levels, static level => level.StorageOctets),
-            MostSpecific(levels, static level => level.WarningPercent),
-            MostSpecific(levels, static level => level.RetentionDays));
-    }
+        MailboxLimits configuration, MailboxLimits tenant, MailboxLimits domain, MailboxLimits mailbox) => PartyLimits
+        .Of(configuration, tenant, domain, mailbox, MailboxLimits.Inherited, MailboxLimits.Inherited).InForce;
 
     /// <summary>Whether a message fits within the quota.</summary>
     /// <param name="octets">The declared size (RFC 1870 §4). 0 means undeclared and counts as one byte.</param>
@@ -63,17 +57,4 @@ public sealed record EffectiveLimits(EffectiveLimit Storage, EffectiveLimit Warn
 
     /// <summary>Whether the message would exceed the quota even in an empty mailbox.</summary>
     public bool NeverFits(long octets) => !HasRoom(0, octets);
-
-    private static EffectiveLimit MostSpecific(ReadOnlySpan<MailboxLimits> levels, Func<MailboxLimits, long?> word)
-    {
-        for (var level = levels.Length - 1; level >= 0; level--)
-        {
-            if (word(levels[level]) is { } value)
-            {
-                return new(value == MailboxLimits.None ? null : value, (LimitLevel)level);
-            }
-        }
-
-        return new(null, LimitLevel.Configuration);
-    }
 }

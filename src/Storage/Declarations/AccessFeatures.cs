@@ -20,6 +20,7 @@ internal static class AccessFeatures
                     Sealable(CredentialColumn.AppPasswords, 0, 1 << 20).OrNull()
                         with { IsRight = true, WithoutUsage = SavedAppPasswords.WithoutUse },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
+                    .. NotCopied("replaced_hash", "without it, a repeated request sets the same password once more"),
                 ]) with { IsIndivisible = true })
         {
             Conversion = Conversions.Passwords,
@@ -123,6 +124,17 @@ internal static class AccessFeatures
             })
         {
             Conversion = Conversions.Switches,
+        },
+        new(
+            "switches of the host",
+            OwnRow(OwnerKind.Tenant, Authority.Host, Switches("host_switches_off")),
+            OwnRow(OwnerKind.User, Authority.Host, Switches("host_switches_off")))
+        {
+            Conversion = Conversion.Unaffected("they are named with the tenant's switches"),
+        },
+        new("switches turned on by the host", OwnRow(OwnerKind.User, Authority.Trusted, Switches("host_switches_on")))
+        {
+            Conversion = Conversion.Unaffected("they are named with the tenant's switches"),
         },
         new("containment", OwnRow(OwnerKind.User, Authority.Tenant, Number("contained", 0, 2).Or(0)))
         {

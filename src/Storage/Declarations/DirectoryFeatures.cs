@@ -48,6 +48,13 @@ internal static class DirectoryFeatures
             Conversion = Conversions.OfMailbox,
         },
         new(
+            "parties of a suspension",
+            OwnRow(OwnerKind.User, Authority.Tenant, Number("suspended_by", 0, 30).Or(0))
+                with { Where = "id = $1 AND suspended" })
+        {
+            Conversion = Conversions.OfMailbox,
+        },
+        new(
             "name",
             OwnRow(OwnerKind.User, Authority.Tenant, Text("display_name").OrNull(), Text("folded_name").OrNull())
                 with { IsIndivisible = true, Import = ImportScope.AnyOwner })
@@ -58,6 +65,14 @@ internal static class DirectoryFeatures
         {
             Conversion = Conversions.OfMailbox,
             References = [DomainReferences.Limits],
+        },
+        new("the tenant's own quota", OwnQuota(OwnerKind.Domain), OwnQuota(OwnerKind.User))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
+        new("the tenant's own retention", OwnRetention(OwnerKind.Domain), OwnRetention(OwnerKind.User))
+        {
+            Conversion = Conversions.OfMailbox,
         },
 
         // A proof that the tenant chose could be one that the domain's real owner has published.
@@ -116,6 +131,15 @@ internal static class DirectoryFeatures
             References = [DomainReferences.Directory, DomainReferences.DirectoryEntries],
         },
     ];
+
+    private static DeclaredTable OwnQuota(OwnerKind owner) => OwnRow(
+        owner, Authority.Tenant,
+        Number("own_storage_octets", MailboxLimits.None, MailboxLimits.StorageOctetsMax).OrNull());
+
+    /// <summary>It must not be imported without the host's exemptions, which need trust.</summary>
+    private static DeclaredTable OwnRetention(OwnerKind owner) => OwnRow(
+        owner, Authority.Trusted,
+        Number("own_retention_days", MailboxLimits.None, MailboxLimits.RetentionDaysMax).OrNull());
 
     /// <summary>A limit can exceed the inherited one, and a retention time deletes mail.</summary>
     private static DeclaredTable Limits(OwnerKind owner) => OwnRow(

@@ -101,7 +101,7 @@ internal static class Conversions
 
     public static readonly Conversion Switches = Stays(
         new("switch", "Switches", "They apply to whoever uses the mailbox."), Address,
-        "o.switches_off <> 0 OR o.switches_on <> 0");
+        "(o.switches_off | o.switches_on | o.host_switches_off | o.host_switches_on) <> 0");
 
     public static readonly Conversion Suspension = Stays(
         new("suspension", "Suspension", "Nobody can open the mailbox until you resume it."), Address,

@@ -127,9 +127,11 @@ internal static class DomainReferences
         var (table, before, after) = scan.Change.IsMove ? ("tenant", scan.Tenant, scan.Change.NewTenant.Value)
             : ("domain", scan.Domain,
                 (await scan.Session.FindDomainAsync(scan.Change.NewName).ConfigureAwait(false))?.Id.Value ?? 0);
+        var own = scan.Change.IsMove ? "0, 0" : "own_storage_octets, own_retention_days";
         var levels = await scan.Session.ListAsync(
-            $"SELECT storage_octets, CAST(retention_days AS bigint) FROM {table} WHERE id IN ($1, $2)",
-            static row => (Storage: row.NumberOrNull(0), Retention: row.NumberOrNull(1)), before, after)
+            $"SELECT storage_octets, CAST(retention_days AS bigint), {own} FROM {table} WHERE id IN ($1, $2)",
+            static row => (Storage: (row.NumberOrNull(0), row.NumberOrNull(2)),
+                Retention: (row.NumberOrNull(1), row.NumberOrNull(3))), before, after)
             .ConfigureAwait(false);
         if (levels is [var one, var other])
         {

@@ -7,9 +7,9 @@ using MailCluster.Storage.Secrets;
 namespace MailCluster.Storage.Stores;
 
 internal readonly record struct NewAccount(
-    string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, bool Suspended = false,
+    string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, Party SuspendedBy = Party.None,
     long? StorageOctets = null, string? DirectoryKey = null, string? DisplayName = null,
-    bool MustChangePassword = false);
+    bool MustChangePassword = false, long? OwnStorageOctets = null);
 
 /// <summary>
 /// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
@@ -72,15 +72,17 @@ internal static class DirectoryInserts
                     Column("stored_key", batch, account => credentials.StoredKey(account.Keys)),
                     Column("server_key", batch, account => credentials.ServerKey(account.Keys)),
                     Column("foreign_hash", batch, account => credentials.ImportedHash(account.ForeignHash)),
-                    Column("suspended", batch, static account => account.Suspended),
+                    Column("suspended", batch, static account => account.SuspendedBy != Party.None),
                     Column("storage_octets", batch, static account => account.StorageOctets),
                     Column("directory_key", batch, static account => account.DirectoryKey),
                     Column("display_name", batch, static account => account.DisplayName),
                     Column("folded_name", batch, static account => Folded.Person(account.DisplayName)),
                     Column("must_change_password", batch, static account => account.MustChangePassword ? 1 : 0),
+                    Column("own_storage_octets", batch, static account => account.OwnStorageOctets),
+                    Column("suspended_by_host", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Host),
+                    Column("suspended_by", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Others),
                     Column(
-                        "directory_suspended", batch,
-                        static account => account is { Suspended: true, DirectoryKey: not null } ? 1 : 0),
+                        "directory_suspended", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Directory),
                 ]).ConfigureAwait(false);
             await InsertMailboxesAsync(session, domain.Tenant, ids, now).ConfigureAwait(false);
         }

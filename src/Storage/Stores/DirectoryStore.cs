@@ -117,6 +117,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                 }
 
                 var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
+                await ReplacedHashStore.NoteAsync(session, account, keys).ConfigureAwait(false);
                 await SessionStamps.RenewAsync(session, account.Id.Value, SessionStamps.Of(current), keys)
                     .ConfigureAwait(false);
                 return await session.ChangeRowAsync(

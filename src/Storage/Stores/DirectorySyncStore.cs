@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
 using MailCluster.Storage.Stores.Sharing;
@@ -19,7 +20,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     private const int PageRows = 2000;
 
     private const string ListUsers =
-        "SELECT id, local_part, directory_key, CAST(suspended AS integer), directory_suspended, directory_no_login, "
+        $"SELECT id, local_part, {SuspensionStore.Columns}, directory_no_login, "
         + "display_name, is_shared FROM account WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3";
 
     private const string ListAliases =
@@ -34,12 +35,6 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
 
     private const string Changed = "UPDATE account SET credential_version = credential_version + 1, ";
     private const string OfUser = " WHERE id = $1 AND domain = $2";
-
-    private const string Suspend =
-        Changed + "suspended = TRUE, directory_suspended = 1" + OfUser + " AND suspended = FALSE";
-
-    private const string Resume =
-        Changed + "suspended = FALSE, directory_suspended = 0" + OfUser + " AND directory_suspended = 1";
 
     private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3" + OfUser;
 
@@ -90,8 +85,11 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                     ListUsers,
                     row => new StoredUser(
                         row.Number(0), new(domain, row.Text(1)), row.IsNull(2) ? null : row.Text(2),
-                        row.Number(3) != 0, row.Number(4) != 0, row.Number(5) != 0, row.IsNull(6) ? null : row.Text(6),
-                        row.Number(7) != 0),
+                        row.Number(3) != 0, SuspensionStore.Read(row, 2).HasFlag(Party.Directory), row.Number(5) != 0,
+                        row.TextOrNull(6), row.Number(7) != 0)
+                    {
+                        IsSuspendedByOthers = (SuspensionStore.Read(row, 2) & ~Party.Directory) != 0,
+                    },
                     domain.Id.Value, after, PageRows).ConfigureAwait(false);
                 users.AddRange(page);
                 after = page.Length < PageRows ? null : page[^1].Address.Name;
@@ -360,7 +358,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 Link, static step => [step.Key, step.Address.Name, step.DisplayName, Folded.Person(step.DisplayName)]),
             SyncAction.SetName => RunAsync(SetName, static step => [step.DisplayName, Folded.Person(step.DisplayName)]),
             SyncAction.SetLogin => RunAsync(SetLogin, static step => [step.HasNoLogin ? 1L : 0L]),
-            var action => RunAsync(action == SyncAction.Suspend ? Suspend : Resume, static _ => []),
+            var action => SuspendAsync(action == SyncAction.Suspend),
         }).ConfigureAwait(false);
         List<SyncStep> done = [.. batch.Where((_, index) => changed[index] > 0)];
         foreach (var change in ConversionsOf(done))
@@ -369,6 +367,15 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         }
 
         return done;
+
+        async Task<List<int>> SuspendAsync(bool isSuspended)
+        {
+            long[] ids = [.. batch.Select(static step => step.User!.Id)];
+            var changes = await SuspensionStore.ChangeAsync(
+                session, old => Suspensions.Set(old, Party.Directory, isSuspended), "id = ANY ($1) AND domain = $2",
+                ids, domain).ConfigureAwait(false);
+            return [.. ids.Select(id => changes.GetValueOrDefault(id) is { IsChange: true } ? 1 : 0)];
+        }
 
         Task<List<int>> RunAsync(string sql, Func<SyncStep, object?[]> more) =>
             session.RunEachAsync(sql, batch.Select(step => (object?[])[step.User!.Id, domain, .. more(step)])).AsTask();
@@ -418,7 +425,8 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
         await session.InsertAccountsAsync(
             domain,
             done.Select(static step => new NewAccount(
-                step.Address.LocalPart, Suspended: step.IsDisabled, DirectoryKey: step.Key,
+                step.Address.LocalPart, SuspendedBy: step.IsDisabled ? Party.Directory : Party.None,
+                DirectoryKey: step.Key,
                 DisplayName: step.DisplayName)),
             time.GetUtcNow()).ConfigureAwait(false);
         await InsertAliasesAsync(session, domain, done.FindAll(static step => !step.Targets.IsEmpty))

@@ -22,15 +22,16 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     private const string FindTenant = $"SELECT t.name, {TenantColumns} FROM tenant t WHERE t.folded = $1";
 
     private const string FindDomain =
-        $"SELECT d.name, {TenantColumns}, {DomainColumns} FROM domain d JOIN tenant t ON t.id = d.tenant "
-        + "WHERE d.folded = $1";
+        $"SELECT d.name, {TenantColumns}, {DomainColumns}, d.own_storage_octets, d.own_retention_days "
+        + "FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.folded = $1";
 
     private const string FindAccount =
         $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
-        + "t.id, t.total_octets, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id) "
+        + "t.id, t.total_octets, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
+        + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days "
         + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
 
-    private const string SetLimits = " SET storage_octets = $1, warning_percent = $2, retention_days = $3 WHERE ";
+    public const string SetLimits = "storage_octets = $2, warning_percent = $3, retention_days = $4";
 
     public event Action Changed
     {
@@ -52,17 +53,16 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
                     return DirectoryChange.NotFound;
                 }
 
-                var (sql, key, limits) = target switch
+                var (table, where, key) = RowOf(target, found);
+                var limits = change(target switch
                 {
-                    LimitTarget.Tenant tenant =>
-                        ($"UPDATE tenant{SetLimits}folded = $4", Folded.Tenant(tenant.Name), found.Tenant),
-                    LimitTarget.Domain domain =>
-                        ($"UPDATE domain{SetLimits}folded = $4", Folded.Domain(domain.Name), found.Domain),
-                    _ => ($"UPDATE account{SetLimits}id = $4", (object)found.Id!.Value.Value, found.Mailbox),
-                };
-                limits = change(limits);
+                    LimitTarget.Tenant => found.Tenant,
+                    LimitTarget.Domain => found.Domain,
+                    _ => found.Mailbox,
+                });
                 return await session.ChangeRowAsync(
-                    sql, limits.StorageOctets, limits.WarningPercent, limits.RetentionDays, key).ConfigureAwait(false);
+                    $"UPDATE {table} SET {SetLimits} WHERE {where}", key, limits.StorageOctets, limits.WarningPercent,
+                    limits.RetentionDays).ConfigureAwait(false);
             },
             cancellationToken);
 
@@ -92,7 +92,15 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         engine.ReadAsync(
             session => RetentionReads.ListExpiredAsync(session, mailbox, before, limit), cancellationToken);
 
-    private static DirectoryScope ScopeOf(LimitTarget target) => target switch
+    /// <summary>Returns the target's table, and the condition that selects its row by the key $1.</summary>
+    public static (string Table, string Where, object Key) RowOf(LimitTarget target, LimitLevels found) => target switch
+    {
+        LimitTarget.Tenant tenant => ("tenant", "folded = $1", Folded.Tenant(tenant.Name)),
+        LimitTarget.Domain domain => ("domain", "folded = $1", Folded.Domain(domain.Name)),
+        _ => ("account", "id = $1", found.Id!.Value.Value),
+    };
+
+    public static DirectoryScope ScopeOf(LimitTarget target) => target switch
     {
         LimitTarget.Tenant tenant => DirectoryScope.OfTenant(tenant.Name),
         LimitTarget.Domain domain => DirectoryScope.OfDomain(domain.Name),
@@ -101,7 +109,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     };
 
     /// <summary>Each query selects the target's name, then the limits of each level from the tenant down.</summary>
-    private static ValueTask<LimitLevels?> FindAsync(ISqlSession session, LimitTarget target) => target switch
+    public static ValueTask<LimitLevels?> FindAsync(ISqlSession session, LimitTarget target) => target switch
     {
         LimitTarget.Tenant tenant => session.FindAsync(FindTenant, TenantLevels, Folded.Tenant(tenant.Name)),
         LimitTarget.Domain domain => session.FindAsync(FindDomain, DomainLevels, Folded.Domain(domain.Name)),
@@ -116,14 +124,19 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         new(row.Text(0), Limits(row, 1), MailboxLimits.Inherited, MailboxLimits.Inherited, null);
 
     private static LimitLevels DomainLevels(ISqlRow row) =>
-        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null);
+        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null) { OwnDomain = Own(row, 7) };
 
     public static LimitLevels AccountLevels(ISqlRow row) => new(
         row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
         row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)))
     {
         Move = (MoveState)(row.NumberOrNull(13) ?? 0),
+        OwnDomain = Own(row, 14),
+        OwnMailbox = Own(row, 16),
     };
+
+    private static MailboxLimits Own(ISqlRow row, int first) =>
+        new(row.NumberOrNull(first), null, (int?)row.NumberOrNull(first + 1));
 
     private static MailboxLimits Limits(ISqlRow row, int first) =>
         new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));

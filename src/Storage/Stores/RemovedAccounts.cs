@@ -11,7 +11,7 @@ internal static class RemovedAccounts
 {
     // The id in the folded name keeps removed accounts of the same name apart. A user's forwarding is an alias with
     // the user's name.
-    private const string Hide =
+    private static readonly string Hide =
         "UPDATE account SET removed = $2, removed_from = $3, removed_forwarding = (SELECT string_agg(t.target, $4 "
         + "ORDER BY t.position) FROM alias_target t WHERE t.domain = account.domain AND t.folded = account.folded), "
         + "domain = -domain, tenant = -tenant, folded = folded || '/' || id WHERE id = ANY ($1) "

@@ -11,12 +11,16 @@ namespace MailCluster.Storage.Stores;
 internal static class RemovedDomains
 {
     private const string Keep =
-        "INSERT INTO removed_domain (id, removed, ascii_name, storage_octets, warning_percent, retention_days) "
-        + "SELECT id, $2, $3, storage_octets, warning_percent, retention_days FROM domain WHERE id = $1";
+        "INSERT INTO removed_domain (id, removed, ascii_name, storage_octets, warning_percent, retention_days, "
+        + "own_storage_octets, own_retention_days) "
+        + "SELECT id, $2, $3, storage_octets, warning_percent, retention_days, own_storage_octets, "
+        + "own_retention_days FROM domain WHERE id = $1";
 
     private const string RestoreLimits =
         "UPDATE domain SET storage_octets = coalesce(domain.storage_octets, r.storage_octets), "
         + "warning_percent = coalesce(domain.warning_percent, r.warning_percent), "
+        + "own_storage_octets = coalesce(domain.own_storage_octets, r.own_storage_octets), "
+        + "own_retention_days = coalesce(domain.own_retention_days, r.own_retention_days), "
         + "retention_days = coalesce(domain.retention_days, r.retention_days) "
         + "FROM removed_domain r WHERE r.id = $1 AND domain.id = $2";
 

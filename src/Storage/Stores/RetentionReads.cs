@@ -8,19 +8,27 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Finds the mailboxes and messages that retention applies to. It applies to INBOX only.</summary>
 internal static class RetentionReads
 {
-    private const string AllMailboxes =
-        "SELECT a.id, coalesce(a.retention_days, d.retention_days, t.retention_days, $1), f.oldest FROM account a "
-        + "JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant JOIN folder f ON f.mailbox = a.id AND "
-        + "f.id = 1 WHERE a.id > $2 ORDER BY a.id LIMIT $3";
+    /// <summary>The columns of the account "a" that <see cref="Candidate"/> takes.</summary>
+    public const string OfAccount = "a.id, a.retention_days, a.own_retention_days, "
+        + "coalesce((SELECT f.oldest FROM folder f WHERE f.mailbox = a.id AND f.id = 1), 9223372036854775807)";
 
-    private const string IsAnySet =
-        "SELECT CAST(EXISTS (SELECT 1 FROM tenant WHERE retention_days > 0) OR EXISTS (SELECT 1 FROM domain WHERE "
-        + "retention_days > 0) OR EXISTS (SELECT 1 FROM account WHERE retention_days > 0) AS integer)";
+    /// <summary>The columns of the domain "d" that <see cref="Inherited"/> takes.</summary>
+    public const string OfDomain =
+        "(SELECT t.retention_days FROM tenant t WHERE t.id = d.tenant), d.retention_days, d.own_retention_days";
+
+    /// <summary>The columns of both. Subqueries keep the engines from starting at the domains.</summary>
+    public const string Mailboxes = $"SELECT {OfAccount}, "
+        + "(SELECT t.retention_days FROM tenant t WHERE t.id = a.tenant), "
+        + "(SELECT d.retention_days FROM domain d WHERE d.id = a.domain), "
+        + "(SELECT d.own_retention_days FROM domain d WHERE d.id = a.domain) "
+        + "FROM account a WHERE a.removed IS NULL AND a.id > $1 ";
 
     private const string Shortest =
         "SELECT min(days) FROM ("
         + "SELECT min(retention_days) AS days FROM tenant WHERE retention_days > 0 UNION ALL "
         + "SELECT min(retention_days) FROM domain WHERE retention_days > 0 UNION ALL "
+        + "SELECT min(own_retention_days) FROM domain WHERE own_retention_days > 0 UNION ALL "
+        + "SELECT min(own_retention_days) FROM account WHERE own_retention_days > 0 AND removed IS NULL UNION ALL "
         + "SELECT min(retention_days) FROM account WHERE retention_days > 0 AND removed IS NULL) levels";
 
     /// <summary>Uses the folder index, so that each batch does not rescan the older mail of other folders.</summary>
@@ -35,14 +43,16 @@ internal static class RetentionReads
     public static async ValueTask<RetentionPage> ListAsync(
         ISqlSession session, MailboxId after, int? presetDays, DateTimeOffset now, int limit)
     {
-        if (presetDays is null && await session.NumberAsync(IsAnySet).ConfigureAwait(false) == 0)
+        if (presetDays is null && await ShortestAsync(session).ConfigureAwait(false) is null)
         {
             return new([], null);
         }
 
         var rows = await session.ListAsync(
-            AllMailboxes, row => (Mailbox: new MailboxId(row.Number(0)), Candidate: Candidate(row, row.Number(1), now)),
-            presetDays ?? (int)MailboxLimits.None, after.Value, limit).ConfigureAwait(false);
+            Mailboxes + "ORDER BY a.id LIMIT $2",
+            row => (Mailbox: new MailboxId(row.Number(0)),
+                Candidate: Candidate(row, Inherited(row, 4, presetDays), now)),
+            after.Value, limit).ConfigureAwait(false);
         return new(
             [.. rows.Select(static row => row.Candidate).OfType<RetentionCandidate>()],
             rows.Length < limit ? null : rows[^1].Mailbox);
@@ -74,12 +84,15 @@ internal static class RetentionReads
             new MessageNumber(lastNumber.Value));
     }
 
-    /// <summary>
-    /// Reads a mailbox id from column 0 and its oldest date from column 2. Returns null if nothing has expired.
-    /// </summary>
-    public static RetentionCandidate? Candidate(ISqlRow row, long days, DateTimeOffset now) =>
-        days > 0 && now.AddDays(-days) is var before
-        && row.Number(2) < before.ToUnixTimeMilliseconds()
+    public static PartyLimit Inherited(ISqlRow row, int first, int? presetDays) =>
+        new(presetDays > 0 ? presetDays : null, row.NumberOrNull(first), row.NumberOrNull(first + 1), null,
+            row.NumberOrNull(first + 2)) { IsRetention = true };
+
+    /// <summary>Returns null if nothing has expired.</summary>
+    public static RetentionCandidate? Candidate(ISqlRow row, PartyLimit inherited, DateTimeOffset now) =>
+        (inherited with { Mailbox = row.NumberOrNull(1), OwnMailbox = row.NumberOrNull(2) }).InForce.Value
+            is > 0 and var days && now.AddDays(-days) is var before
+        && row.Number(3) < before.ToUnixTimeMilliseconds()
             ? new(new MailboxId(row.Number(0)), before)
             : null;
 }

@@ -10,26 +10,22 @@ namespace MailCluster.Storage.Stores;
 internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
 {
     internal const string Accounts =
-        $"SELECT a.id, a.retention_days, {Oldest} FROM account a "
-        + "WHERE a.retention_days > 0 AND a.removed IS NULL AND a.id > $1 ORDER BY a.id LIMIT $2";
+        RetentionReads.Mailboxes + "AND (a.retention_days > 0 OR a.own_retention_days > 0) ORDER BY a.id LIMIT $2";
 
     /// <summary>The assumed size of a domain, which decides how many domains are read for one page.</summary>
     private const int AccountsPerDomain = 16;
 
     private const string IsAnyInherited =
         "SELECT coalesce((SELECT min(id) FROM tenant WHERE retention_days > 0), "
-        + "(SELECT min(id) FROM domain WHERE retention_days > 0))";
+        + "(SELECT min(id) FROM domain WHERE retention_days > 0), "
+        + "(SELECT min(own_retention_days) FROM domain WHERE own_retention_days > 0))";
 
     private const string Domains =
-        "SELECT d.id, coalesce(d.retention_days, (SELECT t.retention_days FROM tenant t WHERE t.id = d.tenant), $3) "
-        + "FROM domain d WHERE d.id >= $1 ORDER BY d.id LIMIT $2";
+        $"SELECT d.id, {RetentionReads.OfDomain} FROM domain d WHERE d.id >= $1 ORDER BY d.id LIMIT $2";
 
-    private const string Members = $"SELECT a.id, a.retention_days, {Oldest}, a.domain, a.folded FROM account a WHERE ";
+    private const string Members = $"SELECT {RetentionReads.OfAccount}, a.domain, a.folded FROM account a WHERE ";
     private const string OfDomains = Members + "a.domain = ANY ($2) ORDER BY a.domain, a.folded LIMIT $1";
     private const string RestOfDomain = Members + "a.domain = $2 AND a.folded > $3 ORDER BY a.folded LIMIT $1";
-
-    private const string Oldest =
-        "coalesce((SELECT f.oldest FROM folder f WHERE f.mailbox = a.id AND f.id = 1), 9223372036854775807)";
 
     public ValueTask<RetentionBatch> FindAsync(
         string position, int? presetDays, DateTimeOffset now, int limit, CancellationToken cancellationToken) =>
@@ -56,8 +52,10 @@ internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
         ISqlSession session, long after, int? presetDays, DateTimeOffset now, int limit)
     {
         var rows = await session.ListAsync(
-            Accounts, row => (Id: row.Number(0), Found: RetentionReads.Candidate(row, row.Number(1), now)), after,
-            limit).ConfigureAwait(false);
+            Accounts,
+            row => (Id: row.Number(0),
+                Found: RetentionReads.Candidate(row, RetentionReads.Inherited(row, 4, presetDays), now)),
+            after, limit).ConfigureAwait(false);
         var rest = rows.Length == limit ? new([], FormattableString.Invariant($"account {rows[^1].Id}"), 0)
             : presetDays > 0 || await session.NumberAsync(IsAnyInherited).ConfigureAwait(false) is not null
                 ? await InDomainsAsync(session, 0, "", presetDays, now, limit).ConfigureAwait(false)
@@ -73,16 +71,17 @@ internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
     {
         var domainsMax = after.Length > 0 ? 1 : (limit / AccountsPerDomain) + 2;
         var domains = await session.ListAsync(
-            Domains, static row => (Id: row.Number(0), Days: row.Number(1)), first, domainsMax, presetDays ?? 0)
+            Domains, row => (Id: row.Number(0), Days: RetentionReads.Inherited(row, 1, presetDays)), first, domainsMax)
             .ConfigureAwait(false);
-        var days = domains.Where(static domain => domain.Days > 0).ToDictionary();
+        var days = domains.Where(static domain => domain.Days.InForce.Value > 0).ToDictionary();
         var isResumed = after.Length > 0 && days.ContainsKey(first);
 
-        // An account with a setting of its own is not covered by the domain's.
+        // An account with a time of its own has been visited already.
         var rows = await session.ListAsync(
             isResumed ? RestOfDomain : OfDomains,
-            row => (Domain: row.Number(3), Name: row.Text(4),
-                Found: row.IsNull(1) ? RetentionReads.Candidate(row, days[row.Number(3)], now) : null),
+            row => (Domain: row.Number(4), Name: row.Text(5),
+                Found: row.NumberOrNull(1) > 0 || row.NumberOrNull(2) > 0 ? null
+                    : RetentionReads.Candidate(row, days[row.Number(4)], now)),
             isResumed ? [limit, first, after] : [limit, days.Keys.ToArray()]).ConfigureAwait(false);
         var next = rows.Length == limit ? FormattableString.Invariant($"domain {rows[^1].Domain} {rows[^1].Name}")
             : domains.Length == domainsMax ? FormattableString.Invariant($"domain {domains[^1].Id + 1} ")

@@ -1,40 +1,104 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>Suspends and resumes users, and remembers whether a suspension is the host's.</summary>
+/// <summary>The parties that had suspended a user before a change, and those that have afterwards.</summary>
+internal sealed record SuspensionChange(Party Before, Party After)
+{
+    public bool IsChange => Before != After;
+
+    public void Describe(AuditEntry audit)
+    {
+        audit.Set("suspended", Before != Party.None, After != Party.None);
+        if ((Before | After).Each().Length > 1)
+        {
+            audit.Set("suspendedBy", Names(Before), Names(After));
+        }
+
+        static string Names(Party parties) => string.Join(", ", parties.Each().Select(Parties.Name));
+    }
+}
+
+/// <summary>Stores which parties have suspended a user.</summary>
+/// <remarks>
+/// Three columns keep the meaning that version 0.7.0 gives them: suspended is the value in force, suspended_by_host
+/// is the host's, and directory_suspended says that a sync may resume the user. The rest is in suspended_by.
+/// </remarks>
 internal sealed class SuspensionStore(ISqlEngine engine)
 {
-    private const string Find =
-        "SELECT CAST(suspended AS integer), suspended_by_host FROM account WHERE id = $1 AND tenant = $2";
+    /// <summary>The condition that the account "x" is inactive for SCIM. 24 is Provider and Unrecorded.</summary>
+    public const string ByProvider = "(x.suspended AND ((x.suspended_by & 24) <> 0 "
+        + "OR x.suspended_by + x.suspended_by_host + x.directory_suspended = 0))";
 
-    private const string Set =
-        "UPDATE account SET suspended = $2, suspended_by_host = $3, directory_suspended = 0, "
+    /// <summary>The columns of account that <see cref="Read"/> takes.</summary>
+    public const string Columns =
+        "directory_key, CAST(suspended AS integer), suspended_by | suspended_by_host | (4 * directory_suspended)";
+
+    private const string Find = $"SELECT id, {Columns} FROM account WHERE ";
+
+    private const string Write =
+        "UPDATE account SET suspended = $2, suspended_by_host = $3, directory_suspended = $4, suspended_by = $5, "
         + "credential_version = credential_version + 1 WHERE id = $1";
 
-    /// <param name="audit">Receives the user's own state before and after, without that of the tenant.</param>
-    /// <returns>Conflict if a tenant tries to lift a suspension of the host.</returns>
-    public Task<DirectoryChange> SetAsync(
-        AccountRecord user, bool isSuspended, bool byHost, AuditEntry audit, CancellationToken cancellationToken) =>
+    public static Party Read(ISqlRow row, int first) => (Party)row.Number(first + 2) switch
+    {
+        _ when row.Number(first + 1) == 0 => Party.None,
+        Party.None => Party.Unrecorded,
+
+        // No sync will resume a user who has left the directory, so an administrator must be able to.
+        var all when all.HasFlag(Party.Directory) && row.IsNull(first) => (all & ~Party.Directory) | Party.Unrecorded,
+        var all => all,
+    };
+
+    /// <summary>Returns the values of suspended_by_host, directory_suspended and suspended_by.</summary>
+    public static (int Host, int Directory, int Others) Stored(Party holders) => (
+        (int)(holders & Party.Host), holders == Party.Directory ? 1 : 0,
+        holders is Party.Directory or Party.Unrecorded ? 0 : (int)(holders & ~Party.Host));
+
+    /// <summary>Sets one party's value inside a directory transaction, also for a removed user.</summary>
+    /// <returns>Null if there is no such account.</returns>
+    public static async ValueTask<SuspensionChange?> SetAsync(
+        ISqlSession session, long account, Party party, bool isSuspended) =>
+        (await ChangeAsync(session, old => Suspensions.Set(old, party, isSuspended), "id = $1", account)
+            .ConfigureAwait(false)).GetValueOrDefault(account);
+
+    /// <summary>Changes the accounts that a condition selects, and returns the results by their ids.</summary>
+    public static async ValueTask<Dictionary<long, SuspensionChange>> ChangeAsync(
+        ISqlSession session, Func<Party, Party> change, string where, params object[] values)
+    {
+        var changes = (await session.ListAsync(
+                Find + where, static row => (Id: row.Number(0), Holders: Read(row, 1)), values).ConfigureAwait(false))
+            .ToDictionary(static row => row.Id, row => new SuspensionChange(row.Holders, change(row.Holders)));
+        _ = await session.RunEachAsync(
+            Write,
+            from one in changes
+            where one.Value.IsChange
+            let isSuspended = Suspensions.InForce(one.Value.After) != Party.None
+            let stored = Stored(one.Value.After)
+            select new object?[] { one.Key, isSuspended, stored.Host, stored.Directory, stored.Others })
+            .ConfigureAwait(false);
+        return changes;
+    }
+
+    /// <summary>Returns the user's own state, without that of the tenant.</summary>
+    public async ValueTask<Party> FindAsync(AccountRecord user, CancellationToken cancellationToken) =>
+        (await engine.ReadAsync(
+            session => session.ListAsync(Find + "id = $1", static row => Read(row, 1), user.Id.Value),
+            cancellationToken).ConfigureAwait(false)).FirstOrDefault();
+
+    /// <returns>Null if the user no longer exists.</returns>
+    public Task<SuspensionChange?> ChangeAsync(
+        AccountRecord user, Func<Party, Party> change, AuditEntry audit, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user),
             async session =>
             {
-                if (await session.ListAsync(
-                    Find, static row => (row.Number(0) != 0, row.Number(1) != 0), user.Id.Value, user.Tenant.Value)
-                    .ConfigureAwait(false) is not [var (wasSuspended, wasByHost)])
-                {
-                    return DirectoryChange.NotFound;
-                }
-
-                if (wasSuspended && wasByHost && !byHost)
-                {
-                    return isSuspended ? DirectoryChange.Done : DirectoryChange.Conflict;
-                }
-
-                audit.Set("suspended", wasSuspended, isSuspended);
-                return await session.ChangeRowAsync(Set, user.Id.Value, isSuspended, isSuspended && byHost ? 1L : 0L)
-                    .ConfigureAwait(false);
+                var done = (await ChangeAsync(
+                        session, change, "id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value)
+                    .ConfigureAwait(false)).GetValueOrDefault(user.Id.Value);
+                done?.Describe(audit);
+                return done;
             },
-            cancellationToken);
+            done => done is { IsChange: true } ? new ChangeNotice(user.DomainName) : default, cancellationToken);
 }

@@ -4,24 +4,18 @@ using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>The switches that a user or tenant has set. All others follow the default.</summary>
-internal sealed record StoredSwitches(UserSwitches On, UserSwitches Off, UserSwitches OffByDefault)
-{
-    public bool IsOn(UserSwitches one) => !Off.HasFlag(one) && (On.HasFlag(one) || !OffByDefault.HasFlag(one));
-}
-
 /// <summary>Stores switches. Logins and deliveries read them with the cached <see cref="AccountRecord"/>.</summary>
 internal sealed class SwitchStore(ISqlEngine engine)
 {
     /// <param name="user">Null for the tenant's defaults.</param>
-    public ValueTask<StoredSwitches?> FindAsync(
+    public ValueTask<PartySwitches?> FindAsync(
         TenantId tenant, AccountRecord? user, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => ReadAsync(session, tenant, user), cancellationToken);
 
     /// <param name="user">Null for the tenant's defaults.</param>
     /// <param name="change">Runs inside the transaction.</param>
     public Task<DirectoryChange> ChangeAsync(
-        TenantId tenant, AccountRecord? user, Func<StoredSwitches, StoredSwitches> change,
+        TenantId tenant, AccountRecord? user, Func<PartySwitches, PartySwitches> change,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(tenant), new ChangeNotice(user?.DomainName ?? ChangeTopic.Of(tenant)),
@@ -32,24 +26,29 @@ internal sealed class SwitchStore(ISqlEngine engine)
                     return DirectoryChange.NotFound;
                 }
 
-                var (on, off, _) = change(old);
+                var (host, own) = change(old);
                 return user is null
                     ? await session.ChangeRowAsync(
-                        "UPDATE tenant SET switches_off = $2 WHERE id = $1", tenant.Value, (long)off)
-                        .ConfigureAwait(false)
+                        "UPDATE tenant SET switches_off = $2, host_switches_off = $3 WHERE id = $1", tenant.Value,
+                        (long)own.Off, (long)host.Off).ConfigureAwait(false)
                     : await session.ChangeRowAsync(
-                        "UPDATE account SET switches_off = $2, switches_on = $3 WHERE id = $1", user.Id.Value,
-                        (long)off, (long)on).ConfigureAwait(false);
+                        "UPDATE account SET switches_off = $2, switches_on = $3, host_switches_off = $4, "
+                        + "host_switches_on = $5 WHERE id = $1", user.Id.Value, (long)own.Off, (long)own.On,
+                        (long)host.Off, (long)host.On).ConfigureAwait(false);
             },
             cancellationToken);
 
-    private static ValueTask<StoredSwitches?> ReadAsync(ISqlSession session, TenantId tenant, AccountRecord? user) =>
+    private static ValueTask<PartySwitches?> ReadAsync(ISqlSession session, TenantId tenant, AccountRecord? user) =>
         user is null
-            ? session.FindAsync("SELECT 0, switches_off, 0 FROM tenant WHERE id = $1", Read, tenant.Value)
+            ? session.FindAsync(
+                "SELECT 0, host_switches_off, 0, 0, switches_off, 0 FROM tenant WHERE id = $1", Read, tenant.Value)
             : session.FindAsync(
-                "SELECT a.switches_on, a.switches_off, t.switches_off FROM account a JOIN tenant t ON t.id = a.tenant "
+                "SELECT a.host_switches_on, a.host_switches_off, t.host_switches_off, "
+                + "a.switches_on, a.switches_off, t.switches_off FROM account a JOIN tenant t ON t.id = a.tenant "
                 + "WHERE a.id = $1 AND t.id = $2", Read, user.Id.Value, tenant.Value);
 
-    private static StoredSwitches Read(ISqlRow row) =>
-        new((UserSwitches)row.Number(0), (UserSwitches)row.Number(1), (UserSwitches)row.Number(2));
+    private static PartySwitches Read(ISqlRow row) => new(Values(row, 0), Values(row, 3));
+
+    private static SwitchValues Values(ISqlRow row, int first) =>
+        new((UserSwitches)row.Number(first), (UserSwitches)row.Number(first + 1), (UserSwitches)row.Number(first + 2));
 }

@@ -20,7 +20,11 @@ internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)
 /// <param name="Key">The id of the user's directory entry, or null for a local user.</param>
 internal sealed record StoredUser(
     long Id, HostedAddress Address, string? Key, bool IsSuspended = false, bool IsSuspendedBySync = false,
-    bool HasNoLogin = false, string? DisplayName = null, bool IsShared = false);
+    bool HasNoLogin = false, string? DisplayName = null, bool IsShared = false)
+{
+    /// <summary>The user stays suspended if the sync lifts its own suspension.</summary>
+    public bool IsSuspendedByOthers { get; init; }
+}
 
 /// <param name="GroupKey">The directory's id of the stored group whose address this is, or null.</param>
 internal sealed record StoredAlias(

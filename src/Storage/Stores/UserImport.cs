@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;
@@ -14,7 +15,8 @@ internal static class UserImport
 
     private const string SetPostmaster =
         "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = $5, "
-        + "suspended = $6, credential_version = credential_version + 1, must_change_password = $12, "
+        + "own_storage_octets = coalesce(own_storage_octets, $6), "
+        + "credential_version = credential_version + 1, must_change_password = $12, "
         + "display_name = coalesce($10, display_name), folded_name = coalesce($11, folded_name), "
         + "storage_octets = coalesce(storage_octets, $9) WHERE domain = $7 AND folded = $8";
 
@@ -167,16 +169,20 @@ internal static class UserImport
             _ = await session.RunAsync(
                 SetPostmaster, user.Keys?.Salt.ToArray(), user.Keys?.Iterations, credentials.StoredKey(user.Keys),
                 credentials.ServerKey(user.Keys), credentials.ImportedHash(user.ForeignHash),
-                user.Suspended, record.Id.Value,
-                ImportPlan.Postmaster, user.StorageOctets, user.DisplayName, Folded.Person(user.DisplayName),
+                QuotaOf(user, Party.Tenant), record.Id.Value,
+                ImportPlan.Postmaster, QuotaOf(user, Party.Host), user.DisplayName, Folded.Person(user.DisplayName),
                 user.MustChangePassword ? 1 : 0).ConfigureAwait(false);
+            _ = await SuspensionStore.ChangeAsync(
+                session, old => Suspensions.Set(old, import.SuspensionsBy, user.Suspended),
+                "domain = $1 AND folded = $2", record.Id.Value, ImportPlan.Postmaster).ConfigureAwait(false);
         }
 
         await session.InsertAccountsAsync(
             record,
             users[false].Select(
-                static user => new NewAccount(
-                    user.LocalPart, user.Keys, user.ForeignHash, user.Suspended, user.StorageOctets,
+                user => new NewAccount(
+                    user.LocalPart, user.Keys, user.ForeignHash, user.Suspended ? import.SuspensionsBy : Party.None,
+                    QuotaOf(user, Party.Host), OwnStorageOctets: QuotaOf(user, Party.Tenant),
                     DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword)),
             now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
@@ -190,5 +196,7 @@ internal static class UserImport
             .. domain.NewAliases.Select(alias => new AuditChange("alias", null, $"{alias.LocalPart}@{record.Name}")),
         ]);
         return record;
+
+        long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
     }
 }

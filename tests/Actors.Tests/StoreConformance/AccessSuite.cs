@@ -182,9 +182,15 @@ public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)
         var alice = (await Store.Directory.FindAccountAsync("alice", "example.test", Token))!;
         var (store, audit) = (new SuspensionStore(Sql), new AuditEntry(s_actor, "user.suspend", null, "", null));
 
-        Assert.Equal(DirectoryChange.Done, await store.SetAsync(alice, true, byHost: true, audit, Token));
-        Assert.Equal(DirectoryChange.Conflict, await store.SetAsync(alice, false, byHost: false, audit, Token));
-        Assert.Equal(DirectoryChange.Done, await store.SetAsync(alice, false, byHost: true, audit, Token));
+        Assert.Equal(Party.Host, await ChangeAsync(old => Suspensions.Set(old, Party.Host, isSuspended: true)));
+        Assert.Equal(Party.Host, await ChangeAsync(old => Suspensions.Resume(old, Party.Tenant)));
+        Assert.Equal(Party.None, await ChangeAsync(old => Suspensions.Resume(old, Party.Host)));
+
+        async Task<Party> ChangeAsync(Func<Party, Party> change)
+        {
+            await store.ChangeAsync(alice, change, audit, Token);
+            return await store.FindAsync(alice, Token);
+        }
     }
 
     private async Task RecordAsync(long tenant, string target, int role = 4)

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoParties +
         UndoProviderOptions +
         UndoImportOwners +
         UndoPersons +
@@ -50,6 +51,7 @@ internal static class LaterMigrations
         + "DROP TRIGGER book_of_updated_group; DROP TRIGGER book_of_inserted_address; "
         + "DROP TRIGGER book_of_deleted_address; DROP TRIGGER book_of_updated_address; "
         + "DROP TRIGGER book_of_hidden_account; DROP TRIGGER book_of_hidden_tenant; "
+        + "DROP TRIGGER book_of_host_account; DROP TRIGGER book_of_host_tenant; DROP TRIGGER clear_suspension; "
         + "DROP TRIGGER delete_group; DROP TRIGGER delete_group_address; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
@@ -60,7 +62,7 @@ internal static class LaterMigrations
         + "DROP FUNCTION note_changed_domain, count_certificates CASCADE; "
         + "DROP FUNCTION usage_of_collections, usage_of_moved_collections CASCADE; "
         + "DROP FUNCTION count_rows, count_quarantine, count_audit, count_trace_events CASCADE; "
-        + "DROP FUNCTION count_released_objects CASCADE; "
+        + "DROP FUNCTION count_released_objects, clear_suspension CASCADE; "
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
         + "DROP TABLE write_receipt; "
         + "DROP FUNCTION rename_annotations, delete_annotations CASCADE; "
@@ -119,6 +121,20 @@ internal static class LaterMigrations
     private const string UndoSwitches =
         "ALTER TABLE account DROP COLUMN switches_off; ALTER TABLE account DROP COLUMN switches_on; "
         + "ALTER TABLE account DROP COLUMN contained; ALTER TABLE tenant DROP COLUMN switches_off; ";
+
+    private const string UndoParties =
+        "DROP INDEX account_any_retention; DROP INDEX account_own_retention; DROP INDEX domain_own_retention; "
+        + "ALTER TABLE account DROP COLUMN own_storage_octets; "
+        + "ALTER TABLE account DROP COLUMN own_retention_days; "
+        + "ALTER TABLE domain DROP COLUMN own_storage_octets; "
+        + "ALTER TABLE domain DROP COLUMN own_retention_days; "
+        + "ALTER TABLE removed_domain DROP COLUMN own_storage_octets; "
+        + "ALTER TABLE removed_domain DROP COLUMN own_retention_days; "
+        + "ALTER TABLE account DROP COLUMN host_switches_off; "
+        + "ALTER TABLE account DROP COLUMN host_switches_on; "
+        + "ALTER TABLE account DROP COLUMN suspended_by; "
+        + "ALTER TABLE account DROP COLUMN replaced_hash; "
+        + "ALTER TABLE tenant DROP COLUMN host_switches_off; ";
 
     private const string UndoUserMoves = "DROP TABLE user_move; ";
 

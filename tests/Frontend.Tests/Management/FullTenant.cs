@@ -207,6 +207,10 @@ internal sealed record FullTenant(string Name, string AppPassword)
             $"UPDATE administrator SET provider_subject = 'https://id.far.test oid=2' WHERE {OfTenant}",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
+            "UPDATE account SET suspended_by = 10, own_storage_octets = 5000000, own_retention_days = 300, "
+                + $"switches_off = 8, switches_on = 2 WHERE folded = 'dee' AND {OfTenant}",
+            "UPDATE tenant SET switches_off = 2 WHERE name = $1",
+            "UPDATE domain SET own_storage_octets = 7000000000, own_retention_days = 30000 WHERE name = $1",
             "UPDATE domain SET was_claimed = 1 WHERE name = $1",
             "INSERT INTO domain_claim (tenant, ascii_name, name, proof, created) "
                 + "SELECT id, 'next' || id || '.test', 'next' || id || '.test', 'proof', 1 FROM tenant WHERE name = $1",

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
@@ -19,7 +20,7 @@ public abstract class ProvisioningSuite(ManagedNode node)
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_quota_that_a_tenant_has_set_outlasts_a_lower_default_until_the_host_removes_it()
+    public async Task A_quota_that_a_tenant_has_set_gives_way_to_a_lower_default_of_the_host()
     {
         var (d, quotas) = (await node.AddTenantAsync(), node.Service<QuotaOperations>());
         var tenant = new Caller(
@@ -29,7 +30,7 @@ public abstract class ProvisioningSuite(ManagedNode node)
 
         await node.OkAsync($"quota set {d} --storage 1G");
 
-        Assert.Equal(2L << 30, await QuotaAsync());
+        Assert.Equal(1L << 30, await QuotaAsync());
         Assert.Contains($"ann@{d}", await node.OkAsync("audit --action quota"), StringComparison.Ordinal);
         await node.OkAsync($"quota set ann@{d} --storage inherit --retention inherit");
         Assert.Equal(RefusalKind.Forbidden, (await PinAsync())?.Kind);
@@ -82,6 +83,25 @@ public abstract class ProvisioningSuite(ManagedNode node)
         Assert.Equal((200, """{"required":true}"""), await SendAsync(HttpMethod.Get, $"tenants/{d}/second-factor", ""));
         await node.RefusedAsync("point to itself", $"alias set info@{d} INFO@{d}");
         await node.RefusedAsync("No such alias", $"alias set inof@{d} ann@{d}");
+    }
+
+    [Fact]
+    public async Task A_put_of_the_hash_that_a_login_has_replaced_changes_nothing_until_the_password_differs()
+    {
+        var user = $"cy@{await node.AddTenantAsync()}";
+        var hash = Convert.ToBase64String([.. SHA256.HashData("billedsalt"u8), .. "salt"u8]);
+        var body = $$"""{"hash":"{SSHA256}{{hash}}"}""";
+        await SendAsync(HttpMethod.Put, $"users/{user}", body);
+        (await node.LogInAsync(user, "billed")).Dispose();
+        var before = await EntriesAsync();
+
+        var repeated = await SendAsync(HttpMethod.Put, $"users/{user}", body);
+
+        Assert.Contains("\"foreignScheme\":null", repeated.Body, StringComparison.Ordinal);
+        Assert.Equal(before, await EntriesAsync());
+        await node.OkAsync($"user passwd {user} --password", ManagedNode.Password);
+        await SendAsync(HttpMethod.Put, $"users/{user}", body);
+        (await node.LogInAsync(user, "billed")).Dispose();
     }
 
     [Fact]

@@ -71,6 +71,7 @@ internal static partial class PageTable
     [
         new("/user?address={user}", Who.LoggedIn,
             new FormRow("limits", Who.Admins, Limits), new FormRow("suspend", Who.Admins),
+            new FormRow("lift", Who.Admins),
             new FormRow("resume", Who.Admins), new FormRow("remove", Who.Admins)),
         new("/user/password?address={user}", Who.Staff, new FormRow("reset", Who.Staff)),
         new("/user/app-passwords?address={user}", Who.LoggedIn,

@@ -17,7 +17,7 @@ internal sealed class MailboxProtocolStore(ISqlEngine engine)
         "SELECT mailbox, protocol, at FROM mailbox_protocol WHERE mailbox = ANY ($1) UNION ALL "
         + "SELECT account, protocol, at FROM recent_login WHERE account = ANY ($1) AND protocol IN ('imap', 'pop3') "
         + $"UNION ALL SELECT a.id, '{ImapOff}', 0 FROM account a JOIN tenant t ON t.id = a.tenant "
-        + "WHERE a.id = ANY ($1) AND ((a.switches_off | (t.switches_off & (~a.switches_on))) & 1) <> 0";
+        + $"WHERE a.id = ANY ($1) AND ({SwitchSql.OfAccount} & 1) <> 0";
 
     /// <summary>All nodes write in the same order, so that their transactions cannot deadlock.</summary>
     public Task AddAsync(IEnumerable<ProtocolUse> uses, CancellationToken cancellationToken) => engine.WriteAsync(

@@ -25,9 +25,8 @@ internal sealed class SetUpStore(ISqlEngine engine)
     /// <summary>
     /// The bits of the AccountState of "account" that restrict its scripts and replies, also once it is removed.
     /// </summary>
-    public const string Restrictions =
-        "((switches_off | (coalesce((SELECT t.switches_off FROM tenant t WHERE t.id = abs(account.tenant)), 0) "
-        + "& (~switches_on))) & 96) + CASE WHEN contained <> 0 THEN 65536 ELSE 0 END";
+    public static readonly string Restrictions =
+        $"({SwitchSql.Of("account")} & 96) + CASE WHEN contained <> 0 THEN 65536 ELSE 0 END";
 
     private const string Owner = "s JOIN account o ON o.id = s.mailbox JOIN domain d ON d.id = o.domain";
 

@@ -33,7 +33,7 @@ internal static class ShareSql
 
     /// <summary>The bits of the owner's AccountState. A test compares the states with MailboxRules.</summary>
     public const string OwnerState =
-        $"{OwnerSwitchesOff} "
+        $"{SwitchSql.OfOwner} "
         + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "
         + "+ CASE WHEN EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
         + "THEN 262144 ELSE 0 END";
@@ -45,11 +45,8 @@ internal static class ShareSql
         + "WHEN s.grantee = -2 * o.tenant - 1 THEN 'anyone' WHEN s.grantee % 2 = 0 THEN (SELECT '$' || g.name "
         + "FROM user_group g WHERE g.id = -s.grantee / 2 AND g.tenant = o.tenant) END";
 
-    private const string OwnerSwitchesOff =
-        "(o.switches_off | ((SELECT t.switches_off FROM tenant t WHERE t.id = o.tenant) & (~o.switches_on)))";
-
     /// <summary>128 is UserSwitches.Sharing.</summary>
-    private const string OwnerShares = $"({OwnerSwitchesOff} & 128) = 0";
+    private const string OwnerShares = $"({SwitchSql.OfOwner} & 128) = 0";
 
     private const string TenantOfReader = "(SELECT r.tenant FROM account r WHERE r.id = $1)";
 }

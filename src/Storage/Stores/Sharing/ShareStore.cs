@@ -26,7 +26,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
         $"SELECT s.kind, s.name, s.grantee, {ShareSql.Identifier}, s.rights FROM share s "
         + "JOIN account o ON o.id = s.mailbox WHERE s.mailbox = $1 ";
 
-    private const string Restrictions =
+    private static readonly string Restrictions =
         $"SELECT CAST(CASE WHEN abs(tenant) = $2 THEN {SetUpStore.Restrictions} ELSE 0 END AS bigint) "
         + "FROM account WHERE id = $1";
 

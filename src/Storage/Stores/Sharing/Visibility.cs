@@ -12,18 +12,16 @@ namespace MailCluster.Storage.Stores.Sharing;
 internal static class Visibility
 {
     /// <summary>The condition that the group "g" is visible. Groups follow the tenant's default.</summary>
-    public const string OfGroup = "((SELECT v.switches_off FROM tenant v WHERE v.id = g.tenant) & 256) = 0";
+    public const string OfGroup = $"((SELECT {SwitchSql.OfTenant} FROM tenant t WHERE t.id = g.tenant) & 256) = 0";
 
     /// <summary>Returns the condition that the account with this alias is visible.</summary>
-    public static string OfUser(string alias) =>
-        $"(({alias}.switches_off | ((SELECT v.switches_off FROM tenant v WHERE v.id = {alias}.tenant) "
-        + $"& (~{alias}.switches_on))) & 256) = 0";
+    public static string OfUser(string alias) => $"({SwitchSql.Of(alias)} & 256) = 0";
 
     /// <summary>Returns whether the tenant's users may list each other, and so share with all at once.</summary>
     public static async ValueTask<bool> IsOpenAsync(ISqlSession session, TenantId tenant) =>
         await session.NumberAsync(
-            "SELECT id FROM tenant WHERE id = $1 AND address_book <> 0 AND (switches_off & 256) = 0", tenant.Value)
-            .ConfigureAwait(false) is not null;
+            $"SELECT id FROM tenant t WHERE id = $1 AND address_book <> 0 AND ({SwitchSql.OfTenant} & 256) = 0",
+            tenant.Value).ConfigureAwait(false) is not null;
 
     /// <summary>
     /// Like <see cref="ShareStore.FindGranteeAsync"/>. For a user, a hidden grantee does not exist, unless the owner

@@ -24,7 +24,7 @@ internal sealed record ScimSelection(TenantId Tenant, params (string Sql, object
         new(tenant, ("x.folded_name = ?", Folded.Person(name) ?? ""));
 
     public static ScimSelection UserByState(TenantId tenant, bool isActive) =>
-        new(tenant, ($"CAST(x.suspended AS integer) {(isActive ? "=" : "<>")} ?", 0L));
+        new(tenant, ($"CAST({SuspensionStore.ByProvider} AS integer) {(isActive ? "=" : "<>")} ?", 0L));
 
     public static ScimSelection GroupByName(TenantId tenant, string name) =>
         new(tenant, ("x.folded = ?", Folded.Person(name) ?? ""));
@@ -58,8 +58,8 @@ internal sealed class ScimStore(ISqlEngine engine)
 
     public ValueTask<(long Total, ImmutableArray<ScimUser> Page)> ListUsersAsync(
         ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) => ListAsync(
-        "x.id, x.local_part || '@' || d.name, CAST(x.suspended AS integer), x.external_id, x.display_name, "
-        + "x.given_name, x.family_name", Users, selection, (skipped, limit),
+        $"x.id, x.local_part || '@' || d.name, CAST({SuspensionStore.ByProvider} AS integer), x.external_id, "
+        + "x.display_name, x.given_name, x.family_name", Users, selection, (skipped, limit),
         static row => new ScimUser(row.Number(0), row.Text(1), row.Number(2) == 0)
         {
             ExternalId = row.TextOrNull(3),

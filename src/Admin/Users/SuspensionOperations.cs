@@ -1,0 +1,79 @@
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Users;
+
+/// <summary>Suspends and resumes users. Each party has its own suspension; see <see cref="Suspensions"/>.</summary>
+internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionStore store)
+{
+    /// <summary>Joins the names of <see cref="Suspension.SuspendedBy"/> for a sentence.</summary>
+    public static string Describe(IEnumerable<string> parties) => string.Join(" and ", parties.Select(
+        static name => name switch
+        {
+            "provider" => "the identity provider (SCIM)",
+            "unrecorded" => "the tenant or its provider",
+            _ => $"the {name}",
+        }));
+
+    /// <summary>Returns the user's own state. <see cref="UserView.Suspended"/> includes that of the tenant.</summary>
+    public Task<Outcome<Suspension>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<Suspension>(async user =>
+            await store.FindAsync(user, cancel) is not Party.None and var holders
+                ? new Suspension(true) { SuspendedBy = NamesOf(holders) } : new Suspension(false));
+
+    public async Task<Refusal?> SetAsync(Caller caller, string address, Suspension wanted, CancellationToken cancel)
+    {
+        if (wanted is { Party: null, Suspended: false })
+        {
+            return await ChangeAsync(caller, address, null, isSuspended: false, cancel);
+        }
+
+        var party = wanted.Party is null ? caller.Party
+            : Array.Find(Enum.GetValues<Party>(), one => one.Name() == wanted.Party);
+        return caller.Require(party == caller.Party ? Permission.ChangeTenant : Permission.ChangeHost)
+            ?? (party == Party.None || (wanted.Suspended && party is not (Party.Host or Party.Tenant))
+                ? Refusal.Invalid("The party", "Use host or tenant. To resume, directory and provider work too.")
+                : await SetOwnAsync(caller, address, party, wanted.Suspended, cancel));
+    }
+
+    /// <summary>Changes the value of a party for which the caller acts, and no other.</summary>
+    public Task<Refusal?> SetOwnAsync(
+        Caller caller, string address, Party party, bool isSuspended, CancellationToken cancel) =>
+        ChangeAsync(caller, address, party, isSuspended, cancel);
+
+    private static string[] NamesOf(Party parties) => Array.ConvertAll(parties.Each(), Parties.Name);
+
+    /// <param name="party">Null lifts all that the caller can, and is refused if that is nothing.</param>
+    private Task<Refusal?> ChangeAsync(
+        Caller caller, string address, Party? party, bool isSuspended, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
+        {
+            Party Apply(Party old) =>
+                party is { } one ? Suspensions.Set(old, one, isSuspended) : Suspensions.Resume(old, caller.Party);
+
+            using var audit = caller.Audit(isSuspended ? "user.suspend" : "user.resume", user);
+            if (await store.ChangeAsync(user, Apply, audit, cancel) is not var (before, after))
+            {
+                return Refusal.NotFound("user", address);
+            }
+
+            var stays = isSuspended || after == Party.None ? null
+                : $"{user.Address} stays suspended by {Describe(NamesOf(after))}.";
+            if (stays is not null && party is null && before == after)
+            {
+                return Suspensions.InForce(after) == Party.Host
+                    ? Refusal.Forbidden(
+                        $"The host has suspended {user.Address}, so only the host can resume this user.")
+                    : Refusal.Conflict("Another party has suspended the user", $"{stays} Activate the user there.");
+            }
+
+            var others = before & ~after & ~((party ?? caller.Party) | Party.Unrecorded);
+            caller.Warn(stays);
+            caller.Warn(others == Party.None ? null
+                : $"This has lifted the suspension of {user.Address} by {Describe(NamesOf(others))}."
+                    + (others.HasFlag(Party.Directory) ? " The next sync may suspend the user again." : ""));
+            return null;
+        });
+}

@@ -1,0 +1,84 @@
+namespace MailCluster.Frontend.Tests.Management;
+
+/// <summary>
+/// The rules of docs/access.md for one tenant with one domain, without any code of the product. A place is "tenant",
+/// "domain" or a user. A switch is 1 for on and 0 for off.
+/// </summary>
+internal sealed class PartyOracle
+{
+    public const long Unlimited = long.MaxValue;
+
+    private readonly Dictionary<(string Who, string Place, string What), long?> _values = [];
+    private readonly HashSet<(string Who, string User)> _suspensions = [];
+
+    public long? this[string who, string place, string what]
+    {
+        get => _values.GetValueOrDefault((who, place, what));
+        set => _values[(who, place, what)] = value;
+    }
+
+    public long Of(string who, string place, string what) => this[who, place, what]
+        ?? (place == "tenant" || (what == "retention" && place != "domain" && this["host", place, what] is not null)
+            ? Unlimited : Of(who, place == "domain" ? "tenant" : "domain", what));
+
+    public long InForce(string place, string what) => Math.Min(Of("host", place, what), Of("tenant", place, what));
+
+    public string[] Suspenders(string user) =>
+        [.. _suspensions.Where(one => one.User == user).Select(one => one.Who).Order(StringComparer.Ordinal)];
+
+    public void Forget(string user)
+    {
+        _suspensions.RemoveWhere(one => one.User == user);
+        _values.Keys.Where(key => key.Place == user).ToList().ForEach(key => _values.Remove(key));
+    }
+
+    public void Suspend(string who, string user, bool isSuspended) =>
+        _ = isSuspended ? _suspensions.Add((who, user)) : _suspensions.Remove((who, user));
+
+    /// <summary>Returns false if the request must be refused.</summary>
+    public bool Resume(string who, string user) => Suspenders(user) is var all && (all is []
+        || (who == "host" ? _suspensions.RemoveWhere(one => one.User == user && one.Who != "provider") > 0
+            : !all.Contains("host") && _suspensions.Remove((who, user))));
+
+    /// <summary>Returns false if the request must be refused.</summary>
+    /// <param name="isWhole">True for PUT and for a form. They omit what they do not set.</param>
+    public bool SetLimit(string who, string place, string what, long? value, bool isWhole)
+    {
+        var isSame = this[who, place, what] == value;
+        if (who == "tenant" && (place == "tenant" || (!isSame && value > Of("host", place, what))
+            || (isSame && value is null && !isWhole && this["host", place, what] is not null)))
+        {
+            return false;
+        }
+
+        this[who, place, what] = value;
+        if (isWhole)
+        {
+            this[who, place, what == "storage" ? "retention" : "storage"] = null;
+        }
+
+        if (who == "host" && !(isWhole && (isSame || value is null)))
+        {
+            var (own, before) = (this["tenant", place, what], InForce(place, what));
+            this["tenant", place, what] = null;
+            this["tenant", place, what] = what == "retention" ? InForce(place, what) > before ? null : own
+                : InForce(place, what) < value ? value : null;
+        }
+
+        return true;
+    }
+
+    public void SetSwitch(string who, string place, string what, long? value, bool isForm)
+    {
+        if (isForm && value == this[who, place, what])
+        {
+            return;
+        }
+
+        this[who, place, what] = place == "tenant" && value == 1 ? null : value;
+        if (who == "host" && (value == 1 ? InForce(place, what) == 0 : value is null && !isForm))
+        {
+            this["tenant", place, what] = this[who, place, what];
+        }
+    }
+}

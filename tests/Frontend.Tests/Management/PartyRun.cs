@@ -1,0 +1,228 @@
+using System.Text.Json.Nodes;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Directories;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Storage.Stores;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Management;
+
+/// <summary>Plays seeded changes by all parties on one tenant, and compares each result with the oracle.</summary>
+internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, PartyClient tenant, int seed)
+{
+    private static readonly string[] s_users = ["ann", "bob"];
+    private static readonly (string Name, int Bit)[] s_switches = [("pop3", 2), ("sending", 32)];
+
+    private readonly Random _random = new(seed);
+    private readonly PartyOracle _oracle = new();
+    private readonly List<string> _log = [$"seed {seed}"];
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public async Task PlayAsync(int steps)
+    {
+        var directory = new DirectoryRequest
+        {
+            Servers = [$"ldaps://ldap.{d}"], BindDn = "cn=mail", BindPassword = "unused", Interval = "off",
+        };
+        Assert.Null((await node.Service<DirectoryOperations>().SetAsync(Caller.Host, d, directory, Cancelled)).Refusal);
+        await SyncAsync(isDisabled: false);
+        for (var step = 0; step < steps; step++)
+        {
+            var (by, user) = (Pick(host, tenant), Pick(s_users));
+            await (_random.Next(40) switch
+            {
+                < 15 => LimitAsync(by, Pick("tenant", "domain", "domain", user, user, user)),
+                < 23 => SwitchAsync(by, Pick("tenant", user, user)),
+                < 32 => SuspendAsync(by, user, Pick(true, false)),
+                < 35 => ScimAsync(user, Pick(true, false, false)),
+                < 38 => SyncAsync(Pick(true, false)),
+                38 => ImportAsync(by),
+                _ => RestoreAsync(by),
+            });
+            await CheckAsync();
+        }
+    }
+
+    /// <summary>Compares the API, the caches of delivery, and the queries of logins, shares and retention.</summary>
+    public async Task CheckAsync()
+    {
+        var (store, now) = (node.Running.Node.Store, DateTimeOffset.UnixEpoch.AddYears(50));
+        await node.SqlAsync(
+            "UPDATE folder SET oldest = 0 WHERE id = 1 AND oldest <> 0 AND mailbox IN "
+            + "(SELECT a.id FROM account a JOIN domain d ON d.id = a.domain WHERE d.name = $1)", d);
+        var searched =
+            await new RetentionSearch(node.Service<ISqlEngine>()).FindAsync("", null, now, 99_999, Cancelled);
+        var listed = await node.Service<IQuotaStore>().ListRetentionAsync(new(0), null, now, 99_999, Cancelled);
+        foreach (var user in s_users)
+        {
+            var account = (await store.Directory.FindAccountAsync(user, d, Cancelled))!;
+            var quota = await host.GetAsync($"quotas/mailboxes/{user}@{d}");
+            foreach (var what in (string[])["storage", "retention"])
+            {
+                Expect(_oracle.InForce(user, what), Limit(quota[what]!["value"]), $"{what} of {user}");
+                Expect(_oracle.Of("tenant", user, what), Limit(quota[what]!["tenantValue"]), $"own {what} of {user}");
+            }
+
+            var cached = await node.Service<MailboxQuotas>().FindAsync(account.Id.Mailbox, Cancelled);
+            Expect(_oracle.InForce(user, "storage"), cached!.Limits.Storage.Value ?? PartyOracle.Unlimited, "cache");
+            foreach (var found in new[] { searched.Candidates, listed.Candidates })
+            {
+                var due = found.SingleOrDefault(one => one.Mailbox == account.Id.Mailbox);
+                Expect(_oracle.InForce(user, "retention"), (now - due?.Before)?.Days ?? PartyOracle.Unlimited, "sweep");
+            }
+
+            var off = s_switches.Where(one => _oracle.InForce(user, one.Name) == 0).ToList();
+            var shown = (await host.GetAsync($"users/{user}@{d}/switches"))["items"]!.AsArray();
+            Expect(
+                string.Join(' ', off.Select(one => one.Name)),
+                string.Join(' ', shown.Where(one => !(bool)one!["isOn"]!).Select(one => one!["name"])), "switches");
+            Expect(off.Sum(one => one.Bit), (int)account.SwitchedOff, "switches of the login");
+            var ofShares = await node.SqlAsync(
+                $"SELECT CAST({SwitchSql.OfOwner} AS text) FROM account o WHERE id = $1", account.Id.Value);
+            Expect($"{off.Sum(one => one.Bit)}", ofShares[0], "switches of the shares");
+
+            var parties = (await host.GetAsync($"users/{user}@{d}/suspension"))["suspendedBy"]?.AsArray() ?? [];
+            Expect(
+                string.Join(' ', _oracle.Suspenders(user)),
+                string.Join(' ', parties.Select(one => $"{one}").Order(StringComparer.Ordinal)), $"parties of {user}");
+            Expect(parties.Count > 0, account.Suspended, "suspension");
+        }
+    }
+
+    private static long Limit(JsonNode? value) => (long?)value ?? PartyOracle.Unlimited;
+
+    private static string Json(bool value) => value ? "true" : "false";
+
+    private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];
+
+    private void Expect<T>(T expected, T actual, string what)
+    {
+        if (!Equals(expected, actual))
+        {
+            Assert.Fail($"{what} is {actual} instead of {expected} after:\n{string.Join('\n', _log)}");
+        }
+    }
+
+    private async Task LimitAsync(PartyClient by, string place)
+    {
+        var (what, route) = (Pick("storage", "retention"), Pick("PATCH", "PATCH", "PUT", "command", "form"));
+        var value = Pick<long?>(null, 1000, 2000, 3000, PartyOracle.Unlimited);
+        var text = value is null ? "inherit" : value == PartyOracle.Unlimited ? "none" : $"{value}";
+        var (path, name, page) = place switch
+        {
+            "tenant" => ($"tenants/{d}", $"--tenant {d}", $"tenant/limits?tenant={d}"),
+            "domain" => ($"domains/{d}", d, $"domain/settings?domain={d}"),
+            _ => ($"mailboxes/{place}@{d}", $"{place}@{d}", $"user?address={place}@{d}"),
+        };
+        _log.Add($"{by.Who} by {route}: {what} of {place} = {text}");
+        var isDone = await (route switch
+        {
+            "command" => by.RunAsync($"quota set {name} --{what} {text}"),
+            "form" => by.PostAsync($"{page}&do=limits", $"shorten=on&{what}={(value is null ? "" : text)}"),
+            _ => by.SendAsync(
+                route, $"quotas/{path}", route == "PUT" && value is null ? "{}" : $"{{'{what}':'{text}'}}"),
+        });
+        Expect(_oracle.SetLimit(by.Who, place, what, value, route is "PUT" or "form"), isDone, "success");
+        if (by == host && route is "PATCH" or "command" && value is { } granted)
+        {
+            Expect(granted, Limit((await by.GetAsync($"quotas/{path}"))[what]!["value"]), "the host's value");
+        }
+    }
+
+    private async Task SwitchAsync(PartyClient by, string place)
+    {
+        var (what, route) = (Pick(s_switches).Name, Pick("PATCH", "command", "form"));
+        var (value, text) = Pick<(long?, string)>((null, "default"), (0, "off"), (1, "on"));
+        var (kind, key, name) = place == "tenant" ? ("tenant", "tenant", d) : ("user", "address", $"{place}@{d}");
+        _log.Add($"{by.Who} by {route}: {what} of {place} = {text}");
+        _oracle.SetSwitch(by.Who, place, what, value, route == "form");
+        Assert.True(await (route switch
+        {
+            "command" => by.RunAsync($"{kind} switches {name} --{what} {text}"),
+            "form" => by.PostAsync($"{kind}/switches?{key}={name}&do=save", $"{what}={text}"),
+            _ => by.SendAsync(route, $"{kind}s/{name}/switches", $"{{'{text}':['{what}']}}"),
+        }));
+    }
+
+    private async Task SuspendAsync(PartyClient by, string user, bool isSuspended)
+    {
+        var (address, verb, undo) = ($"{user}@{d}", isSuspended ? "suspend" : "resume", isSuspended ? "" : " --undo");
+        var route = Pick("suspension", "user", "bulk", "command", "form", "own command", "own form", "own user");
+        _log.Add($"{by.Who} by {route}: {verb} {user}");
+        var isDone = await (route switch
+        {
+            "own user" when !isSuspended => by.SendAsync("PUT", $"users/{address}", "{}"),
+            "own form" when !isSuspended => by.PostAsync($"user?address={address}&do=lift"),
+            "own command" => by.RunAsync($"user suspend {address} --party {by.Who}{undo}"),
+            "command" => by.RunAsync($"user suspend {address}{undo}"),
+            "bulk" => by.RunAsync($"user bulk {verb} {address}"),
+            "form" => by.PostAsync($"user?address={address}&do={verb}"),
+            _ => by.SendAsync(
+                "PUT", $"users/{address}{(route == "suspension" ? "/suspension" : "")}",
+                $"{{'suspended':{Json(isSuspended)}}}"),
+        });
+        if (isSuspended || route.StartsWith("own", StringComparison.Ordinal))
+        {
+            _oracle.Suspend(by.Who, user, isSuspended);
+            Expect(true, isDone, "success");
+        }
+        else
+        {
+            var isAllowed = _oracle.Resume(by.Who, user);
+            Expect(isAllowed || (route == "user" && !_oracle.Suspenders(user).Contains("host")), isDone, "success");
+        }
+    }
+
+    private async Task ScimAsync(string user, bool isSuspended)
+    {
+        var (users, active) = ($"{node.Web}scim/v2/Users", $"'active':{Json(!isSuspended)}");
+        var found = (await tenant.GetAsync($"{users}?filter=userName eq \"{user}@{d}\""))["Resources"]![0]!;
+        Expect(!_oracle.Suspenders(user).Contains("provider"), (bool)found["active"]!, "SCIM's state");
+        var (method, body) = Pick(
+            ("PUT", $"{{'userName':'{user}@{d}',{active}}}"),
+            ("PATCH", $"{{'Operations':[{{'op':'replace','value':{{{active}}}}}]}}"));
+        _log.Add($"SCIM by {method}: {user} {active}");
+        _oracle.Suspend("provider", user, isSuspended);
+        Expect(true, await tenant.SendAsync(method, $"{users}/{found["id"]}", body), "success");
+    }
+
+    /// <summary>Plans and writes a sync of a directory that has only ann.</summary>
+    private async Task SyncAsync(bool isDisabled)
+    {
+        var (syncs, directories) = (node.Service<DirectorySyncStore>(), node.Service<TenantDirectoryStore>());
+        var id = (await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Id;
+        var contents = new DirectoryContents { Users = { new("a", "cn=a", [$"ann@{d}"]) { IsDisabled = isDisabled } } };
+        var claim = (await directories.ClaimAsync(id, onlyIfDue: false, Cancelled))!;
+        var plan = new SyncPlan(contents, await syncs.ReadAsync(id, Cancelled), false, false, false);
+        foreach (var batch in DirectorySyncStore.Batches(plan.Steps))
+        {
+            await syncs.WriteAsync(claim, batch, _ => { }, Cancelled);
+        }
+
+        await directories.ReleaseAsync(claim, Cancelled);
+        _log.Add($"sync: ann is disabled: {isDisabled}");
+        _oracle.Suspend("directory", "ann", isDisabled);
+    }
+
+    private async Task ImportAsync(PartyClient by)
+    {
+        var (file, isSuspended) = (node.NewPath(), Pick(true, false));
+        await File.WriteAllTextAsync(file, $"address,quota,suspended\nbob@{d},1000 bytes,{isSuspended}\n", Cancelled);
+        _log.Add($"{by.Who}: import a new bob, suspended: {isSuspended}");
+        Assert.True(await by.SendAsync("DELETE", $"users/bob@{d}"));
+        Assert.True(await by.RunAsync($"import users {file}"), by.Output);
+        _oracle.Forget("bob");
+        _oracle[by.Who, "bob", "storage"] = 1000;
+        _oracle.Suspend(by.Who, "bob", isSuspended);
+    }
+
+    private async Task RestoreAsync(PartyClient by)
+    {
+        _log.Add($"{by.Who}: remove and restore bob");
+        Assert.True(await by.SendAsync("DELETE", $"users/bob@{d}"));
+        Assert.True(await by.RunAsync($"user restore bob@{d}"), by.Output);
+    }
+}

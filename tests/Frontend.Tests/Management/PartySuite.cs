@@ -1,0 +1,143 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Switches;
+using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Shared.Cluster;
+using MailCluster.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Management;
+
+[Collection(nameof(SqliteSignOnNode))]
+public sealed class SqlitePartyTests(SqliteSignOnNode node) : PartySuite(node, seed: 1);
+
+[Collection(nameof(PostgresSignOnNode))]
+public sealed class PostgresPartyTests(PostgresSignOnNode node) : PartySuite(node, seed: 2);
+
+/// <summary>The host, the tenant, its directory and its provider each keep their own values.</summary>
+public abstract class PartySuite(SignOnNode node, int seed)
+{
+    private const string OfAnn = "WHERE folded = 'ann' AND tenant = (SELECT id FROM tenant WHERE name = $1)";
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Generated_changes_over_every_route_agree_with_the_oracle_also_after_a_removal_and_an_export()
+    {
+        var (d, path) = (await node.AddTenantAsync(), node.NewPath());
+        using var host = new PartyClient(node, "host", node.Running.TokenFile);
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await node.OkAsync($"admin add root-{d} --password", ManagedNode.Password);
+        await node.OkAsync($"admin add it@{d} --tenant {d} --password", ManagedNode.Password);
+        await host.LogInAsync($"root-{d}");
+        await tenant.LogInAsync($"it@{d}");
+        var run = new PartyRun(node, d, host, tenant, TestSeed.Get(seed));
+
+        await run.PlayAsync(steps: 300);
+
+        await RunAsync(
+            $"admin remove root-{d}", $"export tenant {d} {path}", $"domain remove {d} --with-users",
+            $"domain add {d}", $"user restore ann@{d}", $"user restore bob@{d}");
+        await run.CheckAsync();
+        await RunAsync($"domain remove {d} --with-users", $"tenant remove {d}", $"import export {path} --trust");
+        await run.CheckAsync();
+    }
+
+    [Fact]
+    public async Task Commands_show_who_has_set_a_value_and_warn_of_a_change_without_effect()
+    {
+        var d = await node.AddTenantAsync();
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await RunAsync($"tenant switches {d} --sending off", $"quota set ann@{d} --retention none");
+
+        await SaysAsync($"tenant switches {d} --sending on", "stays off, because the host");
+        await SaysAsync($"user switches ann@{d}", "sending: off (default), by the host");
+        await SaysAsync($"quota set {d} --retention 30", "keep a longer retention time");
+        await SaysAsync($"quota show ann@{d}", "Retention\tforever");
+        await SaysAsync($"quota show bob@{d}", "set by the tenant\t30 days\tdomain");
+        Has("(30 days) stays in force", await node.OkAsync($"quota set bob@{d} --retention inherit"));
+        Has("cannot exceed the host's", await node.OkAsync($"quota set --tenant {d} --retention 20"));
+        await SaysAsync($"user suspend ann@{d}", "is suspended");
+        await SaysAsync($"mailbox show ann@{d}", "Suspended by\ttenant");
+        Has("stays suspended by the tenant", await node.OkAsync($"user suspend ann@{d} --undo --party host"));
+        Assert.False(await tenant.RunAsync($"user suspend ann@{d} --undo --party host"));
+        Has("has lifted the suspension", await node.OkAsync($"user suspend ann@{d} --undo"));
+
+        async Task SaysAsync(string line, string text)
+        {
+            Assert.True(await tenant.RunAsync(line), tenant.Output);
+            Has(text, tenant.Output);
+        }
+    }
+
+    [Fact]
+    public async Task A_tenants_import_does_not_resume_a_postmaster_whom_the_host_has_suspended()
+    {
+        var d = await node.AddTenantAsync();
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await node.OkAsync($"user suspend postmaster@{d}");
+
+        await tenant.SendAsync(
+            "POST", "imports",
+            $$"""{'users':[{'address':'postmaster@{{d}}','password':'{PLAIN}correct horse'}],'aliases':[]}""");
+
+        var user = await tenant.GetAsync($"users/postmaster@{d}");
+        Assert.Equal((true, true), ((bool)user["canLogIn"]!, (bool)user["suspended"]!));
+    }
+
+    [Fact]
+    public async Task Rows_as_the_previous_version_writes_them_keep_their_values_in_force()
+    {
+        var d = await node.AddTenantAsync();
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await node.SqlAsync(
+            "UPDATE tenant SET storage_octets = 10, retention_days = 7, switches_off = 3 WHERE name = $1", d);
+        await node.SqlAsync($"UPDATE account SET storage_octets = 99, retention_days = -1, switches_on = 1 {OfAnn}", d);
+
+        // An old node resumes and suspends without knowing the provider's deactivation.
+        await node.SqlAsync($"UPDATE account SET suspended = TRUE, suspended_by = 8 {OfAnn}", d);
+        await node.SqlAsync($"UPDATE account SET suspended = FALSE {OfAnn}", d);
+        await node.SqlAsync($"UPDATE account SET suspended = TRUE {OfAnn}", d);
+
+        Assert.Matches("(?s)Storage\t99 bytes.*Retention\tforever", await node.OkAsync($"quota show ann@{d}"));
+        Has("imap: on\npop3: off (default), by the tenant", await node.OkAsync($"user switches ann@{d}"));
+        await RunAsync($"user suspend ann@{d}", $"user suspend ann@{d} --undo --party host");
+        Has("Suspended by\tunrecorded", await node.OkAsync($"mailbox show ann@{d}"));
+        Assert.True(await tenant.RunAsync($"user suspend ann@{d} --undo"));
+        Has("can log in again", tenant.Output);
+    }
+
+    [Fact]
+    public async Task While_an_old_node_runs_changes_go_to_the_columns_that_it_reads()
+    {
+        var (d, services) = (await node.AddTenantAsync(), node.Running.Node.Services);
+        var upgrade = new ClusterUpgrade(
+            () => [new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4)]);
+        var tenant = new Caller(
+            Role.TenantAdministrator, (await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Id, "test");
+
+        await ActivatorUtilities.CreateInstance<QuotaOperations>(services, upgrade)
+            .ChangeAsync(tenant, QuotaLevel.Mailbox, $"ann@{d}", new("500", null, "30"), Cancelled);
+        await ActivatorUtilities.CreateInstance<SwitchOperations>(services, upgrade)
+            .SetUserAsync(Caller.Host, $"ann@{d}", new(Off: ["pop3"]), Cancelled);
+
+        Assert.Equal(
+            ["500 30 2"],
+            await node.SqlAsync(
+                $"SELECT storage_octets || ' ' || retention_days || ' ' || switches_off FROM account {OfAnn}", d));
+        Assert.NotNull(SettingsImportOperations.RequireUpgrade(upgrade, [new() { ["host_switches_off"] = "2" }]));
+    }
+
+    private static void Has(string text, string output) => Assert.Contains(text, output, StringComparison.Ordinal);
+
+    private async Task RunAsync(params string[] lines)
+    {
+        foreach (var line in lines)
+        {
+            await node.OkAsync(line);
+        }
+    }
+}
