@@ -120,10 +120,12 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
         string before = (await site.ApiAsync(path)).ToString();
         using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
         string page = tenant.Fill("/user?address={user}");
-        string form = string.Join('&', FilledField().Matches((await admin.GetAsync(page)).Html)
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+        string form = string.Join('&', FilledField().Matches((await host.GetAsync(page)).Html)
             .Select(field => $"{field.Groups[2]}={Uri.EscapeDataString(field.Groups[1].Value)}"));
 
-        Assert.Equal(303, (await admin.PostAsync(page, "limits", form)).Status);
+        Assert.Equal(303, (await host.PostAsync(page, "limits", form)).Status);
+        Assert.Equal(303, (await admin.PostAsync(page, "limits")).Status);
         Assert.Equal(403, (await admin.PostAsync(page, "limits", "storage=none")).Status);
         Assert.Equal(before, (await site.ApiAsync(path)).ToString());
     }
