@@ -17,6 +17,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
     /// <summary>The requests that may run at once, per node. Further ones fail at once.</summary>
     private const int RequestsMax = 64;
 
+    private const int TriesMax = 5;
     private const int AnswerBytesMax = 256 * 1024;
 
     private readonly Lazy<HttpClient> _http = new(() => Open(guard, provider));
@@ -184,7 +185,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
                 throw new ProviderException("Too many requests are waiting for the provider.");
             }
 
-            using var response = await _http.Value.SendAsync(request).ConfigureAwait(false);
+            using var response = await SendWithRetriesAsync(request).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
             return new(
                 request.RequestUri!, (int)response.StatusCode, body, response.Headers.Location,
@@ -202,6 +203,31 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
         {
             _ = Interlocked.Decrement(ref _requests);
         }
+    }
+
+    /// <summary>
+    /// A server may close a pooled connection just as it is used again. HttpClient then repeats only a request without
+    /// a body. Repeating a form is safe, because the provider redeems a code only once.
+    /// </summary>
+    private async Task<HttpResponseMessage> SendWithRetriesAsync(HttpRequestMessage request)
+    {
+        for (var tries = 1; tries < TriesMax && request.Content is not null; tries++)
+        {
+            // The copy is not disposed, because the original owns the content.
+            var copy = new HttpRequestMessage(request.Method, request.RequestUri) { Content = request.Content };
+            copy.Headers.Authorization = request.Headers.Authorization;
+            try
+            {
+                return await _http.Value.SendAsync(copy).ConfigureAwait(false);
+            }
+            catch (HttpRequestException failure) when (failure is
+            { HttpRequestError: HttpRequestError.ResponseEnded or HttpRequestError.Unknown })
+            {
+                // The next try takes another connection.
+            }
+        }
+
+        return await _http.Value.SendAsync(request).ConfigureAwait(false);
     }
 
     private sealed record Reply(Uri Url, int Status, byte[] Body, Uri? Location, bool IsPage);

@@ -96,7 +96,7 @@ internal sealed class ProviderMetadata(string issuer, ProviderConnection connect
     {
         // OpenID Connect Discovery §4.3.
         _ when read.Issuer != issuer => read.Issuer is { Length: <= 500 } own && !own.Any(char.IsControl)
-            ? $"The provider calls itself {own}. The issuer must be exactly that."
+            ? $"The provider calls itself {own}. The issuer must be exactly that, not {issuer}."
             : "The discovery document names no issuer.",
         _ when ProviderConnection.ParseUrl(read.AuthorizationEndpoint) is null
             || ProviderConnection.ParseUrl(read.TokenEndpoint) is null =>

@@ -113,6 +113,25 @@ public sealed class ProviderDialectTests(SqliteSignOnNode node) : IAsyncLifetime
         await ExpectAsync("invalid_request: Bad *", "secret-token");
     }
 
+    [Theory]
+    [InlineData(1, "OK")]
+    [InlineData(5, "UNAVAILABLE")]
+    public async Task A_form_is_sent_again_a_few_times_if_its_connection_is_closed(int closes, string result)
+    {
+        _provider.Intercept = http =>
+        {
+            var isClosed = http.Request.HasFormContentType && Interlocked.Decrement(ref closes) >= 0;
+            if (isClosed)
+            {
+                http.Abort();
+            }
+
+            return Task.FromResult(isClosed);
+        };
+
+        await ExpectAsync(result, _provider.OpaqueTokenOf(Ann));
+    }
+
     [Fact]
     public async Task An_issuer_on_another_server_links_nobody_and_gets_only_its_own_tokens()
     {
