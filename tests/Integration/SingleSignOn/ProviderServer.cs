@@ -67,6 +67,7 @@ internal sealed class ProviderServer : IDisposable
                  "key":{{{JsonSerializer.Serialize(key.ExportECPrivateKeyPem())}}},
                  "cert":{{{JsonSerializer.Serialize(key.ExportSubjectPublicKeyInfoPem())}}},"jwks-show":true,
                  "auth-type-code-enabled":true,"auth-type-refresh-enabled":true,"pkce-allowed":true,
+                 "access-token-duration":3600,
                  "pkce-required":true,"email-claim":"mandatory","allowed-scope":["openid"],"scope":[]}}
                 """);
             await CallAsync(administrator, HttpMethod.Post, "client/", $$"""
