@@ -37,9 +37,9 @@ internal sealed class AppPasswordOperations(
             return Refusal.NotFound("user", address);
         }
 
-        if ((SharedMailboxOperations.RefuseCredential(account) ?? caller.RequireForCredentials(account)) is { } refused)
+        if (SharedMailboxOperations.RefuseCredential(account) is { } shared)
         {
-            return refused;
+            return shared;
         }
 
         if (account.AppPasswords.Length >= AppPassword.CountMax)

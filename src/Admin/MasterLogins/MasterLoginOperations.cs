@@ -24,11 +24,6 @@ internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginS
                 return null;
             }
 
-            if (isMaster && caller.RequireLasting("grant a master login") is { } denied)
-            {
-                return denied;
-            }
-
             if (isMaster && user.IsShared)
             {
                 return Refusal.Conflict(

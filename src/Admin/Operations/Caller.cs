@@ -97,7 +97,7 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
 
     /// <summary>
     /// Refuses a token that would expire before the access that it creates. Every operation calls this that can yield
-    /// an administrator, a token, a login provider or a master login.
+    /// an administrator, a token or a login provider.
     /// </summary>
     /// <param name="action">Completes the sentence "A token that expires cannot".</param>
     /// <param name="until">The end of the new access, or null if it has none.</param>
@@ -106,8 +106,7 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
 
     /// <summary>Refuses a caller who could gain a master login by replacing this user's credentials.</summary>
     public Refusal? RequireForCredentials(AccountRecord user) =>
-        !user.IsMaster || Account == user.Id ? null
-        : May(Permission.GrantMasterLogin) ? RequireLasting("change the credentials of a user with a master login")
+        !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
         : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
 
     /// <summary>Whether the caller can reach the objects of this tenant. Null means those of the host.</summary>

@@ -24,6 +24,9 @@ internal sealed partial class RestoreJobs(
 
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>These tables give administrative access. A restore writes them only if it adds the tenant.</summary>
+    private static readonly string[] AccessTables = ["administrator", "api_token", "login_provider"];
+
     public static RestoreView View(RestoreJobRow row)
     {
         var view = JsonSerializer.Deserialize(row.Report, RestoreJson.Default.RestoreView)! with { Id = row.Id };
@@ -35,12 +38,6 @@ internal sealed partial class RestoreJobs(
         Caller caller, string backup, BackupStart start, bool revives, bool isDryRun,
         CancellationToken cancellationToken)
     {
-        // Even the restore of one mailbox adds its tenant if that is missing.
-        if (!isDryRun && caller.RequireLasting("restore a backup, which can add administrators") is { } denied)
-        {
-            return denied;
-        }
-
         if (resources.Reason is { } shortage)
         {
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
@@ -51,9 +48,17 @@ internal sealed partial class RestoreJobs(
             return Refusal.Conflict("The backup needs its own master key", needsKey);
         }
 
+        var denied = caller.RequireLasting("restore administrators, tokens or a login provider");
         var options =
-            new WriteOptions(Authority.Trusted, isDryRun, secrets, SettingChecks.FindProblem) { IsRestore = true };
+            new WriteOptions(Authority.Trusted, isDryRun, secrets, CheckOf(denied)) { IsRestore = true };
         var directory = await DirectoryRestore.OpenAsync(engine, time, start, options, revives, cancellationToken);
+        if (denied is not null && !isDryRun && revives && start.Mailbox is null
+            && AccessTables.Any(table => start.Tenant.Settings.GetValueOrDefault(table) is [_, ..])
+            && await directory.FindTenantAsync(cancellationToken) is null)
+        {
+            return denied;
+        }
+
         var view = new RestoreView(
             0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
         using var audit = caller.Audit(
@@ -100,6 +105,11 @@ internal sealed partial class RestoreJobs(
 
         return view;
     }
+
+    /// <summary>The restore of a mailbox can add its tenant too, and a tenant can be removed meanwhile.</summary>
+    private static Func<DeclaredTable, SavedRow, string?> CheckOf(Refusal? denied) => (table, row) =>
+        denied is not null && AccessTables.Contains(table.Name)
+            ? "a token that expires cannot restore it" : SettingChecks.FindProblem(table, row);
 
     private static string Text(RestoreView view) => JsonSerializer.Serialize(view, RestoreJson.Default.RestoreView);
 

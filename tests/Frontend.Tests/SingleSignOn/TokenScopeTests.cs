@@ -1,9 +1,7 @@
 using System.Net;
 using MailCluster.Actors.Cluster;
-using MailCluster.Admin.AppPasswords;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.MasterLogins;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Tokens;
@@ -46,26 +44,34 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
     }
 
     [Fact]
-    public async Task A_token_that_expires_restores_no_backup_and_obtains_no_master_login()
+    public async Task A_token_that_expires_restores_all_but_administrators_tokens_and_providers()
     {
         var (d, file) = (await node.AddTenantAsync(), Path.Combine(node.Running.DataDirectory, "brief-token"));
         await File.WriteAllTextAsync(file, (await node.RunAsync($"token add {d} --expires 1d")).Output, Cancelled);
+        var plain = await node.AddTenantAsync();
+        await node.OkAsync($"admin add boss@{d} --tenant {d} --password", ManagedNode.Password);
+        await node.OkAsync($"token add lasting --tenant {d}");
+        await node.SetAsync(d, new("https://id.far.test", "console"));
         string[][] sources = [await node.BackUpAsync(), ["--backup", ManagedNode.BackupName]];
+        Assert.False(await IsRefusedAsync(["tenant", "restore-backup", d, .. sources[0]]));
+        foreach (var tenant in (string[])[d, plain])
+        {
+            await node.OkAsync($"domain remove {tenant} --with-users");
+            await node.OkAsync($"tenant remove {tenant}");
+        }
+
         foreach (var source in sources)
         {
             Assert.True(await IsRefusedAsync(["tenant", "restore-backup", d, .. source]));
-            Assert.True(await IsRefusedAsync(["mailbox", "restore-backup", $"ann@{d}", .. source]));
             Assert.False(await IsRefusedAsync(["tenant", "restore-backup", d, "--dry-run", .. source]));
         }
 
-        var brief = Caller.Host with { Expires = DateTimeOffset.MaxValue };
-        var (masters, apps) = (node.Service<MasterLoginOperations>(), node.Service<AppPasswordOperations>());
-        Assert.NotNull(await masters.SetAsync(brief, $"ann@{d}", true, Cancelled));
-        Assert.Null(await masters.SetAsync(Caller.Host, $"ann@{d}", true, Cancelled));
-        Assert.NotNull((await apps.AddAsync(brief, $"ann@{d}", new("phone"), Cancelled)).Refusal);
-        Assert.True(await IsRefusedAsync(["user", "passwd", $"ann@{d}", "--password", "a new secret"]));
-        Assert.Null(await masters.SetAsync(brief, $"ann@{d}", false, Cancelled));
-        Assert.Null((await apps.AddAsync(brief, $"ann@{d}", new("phone"), Cancelled)).Refusal);
+        Assert.False(await IsRefusedAsync(["tenant", "restore-backup", plain, .. sources[0]]));
+        Assert.False(await IsRefusedAsync(["mailbox", "restore-backup", $"ann@{d}", .. sources[0]]));
+        (await node.LogInAsync($"ann@{d}")).Dispose();
+        Assert.DoesNotContain("boss@", await node.OkAsync($"admin list --tenant {d}"), StringComparison.Ordinal);
+        Assert.DoesNotContain("lasting", await node.OkAsync($"token list --tenant {d}"), StringComparison.Ordinal);
+        await node.RefusedAsync("No login provider", $"sso show --tenant {d}");
 
         async Task<bool> IsRefusedAsync(string[] line)
         {
