@@ -10,7 +10,7 @@ namespace MailCluster.Admin.Operations;
 /// </summary>
 internal sealed class AdministratorPasswords(AccountOptions options) : IDisposable
 {
-    /// <summary>A tenant may take as many slots as it leaves free. Half of them are ten seconds of work.</summary>
+    /// <summary>A tenant may take as many slots as it leaves free. Further logins fail temporarily.</summary>
     public const int SlotsMax = 128;
 
     private readonly WorkLane _lane = new("console login", Math.Max(1, options.DerivationsMax / 4), SlotsMax);

@@ -14,6 +14,7 @@ internal sealed class CredentialColumn(string name, bool isText, bool isOftenWri
     public static readonly CredentialColumn StoredKey = new("stored_key", isText: false);
     public static readonly CredentialColumn ServerKey = new("server_key", isText: false);
     public static readonly CredentialColumn ImportedHash = new("foreign_hash", isText: true);
+    public static readonly CredentialColumn ReplacedHash = new("replaced_hash", isText: true);
     public static readonly CredentialColumn AppPasswords = new("app_passwords", isText: true, isOftenWritten: true);
     public static readonly CredentialColumn SessionStamp = new("sealed_stamp", isText: false, isOftenWritten: true);
 

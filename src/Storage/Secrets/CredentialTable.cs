@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Security.Cryptography;
 using MailCluster.Shared.Accounts;
 using static System.FormattableString;
@@ -11,9 +12,11 @@ internal readonly record struct PasswordCount(long Plain, long Sealed, long Unre
 /// <param name="order">An indexed column of numbers, by which the table is divided into batches.</param>
 internal sealed class CredentialTable(string name, string order, params CredentialColumn[] columns)
 {
+    private const long RowsPerBatch = 1000;
+
     private static readonly CredentialTable s_accounts = new(
         "account", "id", CredentialColumn.StoredKey, CredentialColumn.ServerKey, CredentialColumn.ImportedHash,
-        CredentialColumn.AppPasswords);
+        CredentialColumn.AppPasswords, CredentialColumn.ReplacedHash);
 
     private static readonly CredentialTable s_administrators =
         new("administrator", "id", CredentialColumn.StoredKey, CredentialColumn.ServerKey);
@@ -24,8 +27,6 @@ internal sealed class CredentialTable(string name, string order, params Credenti
     public static IReadOnlyList<CredentialTable> All { get; } = [s_administrators, s_accounts, s_sessions];
 
     public string Name => name;
-
-    public string Order => order;
 
     private CredentialColumn[] Columns => columns;
 
@@ -53,15 +54,26 @@ internal sealed class CredentialTable(string name, string order, params Credenti
         var prefixes = SecretRows.Prefixes(key);
         var sets = s_accounts.Columns.Select(
             column => $"{column.Name} = CASE WHEN {column.UnreadableSql(key)} THEN NULL ELSE {column.Name} END, ");
-        _ = await session.RunAsync(
-            $"UPDATE account SET {string.Concat(sets)}credential_version = credential_version + 1 "
-            + $"WHERE {s_accounts.HasUnreadable(key)}", prefixes).ConfigureAwait(false);
+
+        // One statement for a million accounts would time out.
+        for (var after = long.MinValue;
+            await s_accounts.ListBatchAsync(session, after).ConfigureAwait(false) is [.., var last]; after = last)
+        {
+            _ = await session.RunAsync(
+                $"UPDATE account SET {string.Concat(sets)}credential_version = credential_version + 1 "
+                + $"WHERE id > $3 AND id <= $4 AND {s_accounts.HasUnreadable(key)}", [.. prefixes, after, last])
+                .ConfigureAwait(false);
+        }
+
         _ = await session.RunAsync(
             $"UPDATE administrator SET stored_key = $3, server_key = $3 WHERE {s_administrators.HasUnreadable(key)}",
             [.. prefixes, RandomNumberGenerator.GetBytes(ScramSha256.KeyOctets)]).ConfigureAwait(false);
         _ = await session.RunAsync($"DELETE FROM web_session WHERE {s_sessions.HasUnreadable(key)}", prefixes)
             .ConfigureAwait(false);
     }
+
+    public ValueTask<ImmutableArray<long>> ListBatchAsync(ISqlSession session, long after) =>
+        session.NumbersAsync($"SELECT {order} FROM {name} WHERE {order} > $1 ORDER BY 1 LIMIT $2", after, RowsPerBatch);
 
     /// <summary>Converts a range. It waits for no row, because it holds the rows of other tenants (I16).</summary>
     /// <returns>False if a locked row was left out, so that the range must be repeated.</returns>

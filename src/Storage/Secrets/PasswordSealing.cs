@@ -40,8 +40,6 @@ internal sealed class PasswordSealing(ISqlEngine engine, SqliteMailStore? embedd
     public const string KeyLoss =
         "If the master key is lost, all sealed passwords are lost with it. Keep a copy apart from your backups.";
 
-    public const long RowsPerBatch = 1000;
-
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     public bool IsCluster => embedded is null;
@@ -138,9 +136,7 @@ internal sealed class PasswordSealing(ISqlEngine engine, SqliteMailStore? embedd
         var (seals, next) = (at.State == SealState.Sealing, at with { Step = at.Step + 1, Position = long.MinValue });
         if (CredentialTable.All.ElementAtOrDefault(at.Step) is { } table)
         {
-            var ids = await session.NumbersAsync(
-                $"SELECT {table.Order} FROM {table.Name} WHERE {table.Order} > $1 ORDER BY 1 LIMIT $2", at.Position,
-                RowsPerBatch).ConfigureAwait(false);
+            var ids = await table.ListBatchAsync(session, at.Position).ConfigureAwait(false);
             return ids.IsEmpty ? next
                 : await table.ConvertAsync(session, seals, at.Position, ids[^1], IsCluster).ConfigureAwait(false)
                     ? at with { Position = ids[^1], Done = Math.Min(at.Done + ids.Length, at.Total) } : null;

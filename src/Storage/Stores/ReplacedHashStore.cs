@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
@@ -17,8 +18,10 @@ internal sealed class ReplacedHashStore(ISqlEngine engine)
     {
         if ((account.ForeignHash ?? (account.Keys is { } old ? ScramKeysText.Write(old) : null)) is { } hash)
         {
+            var digest = await CredentialWriter.TextAsync(session, CredentialColumn.ReplacedHash, DigestOf(hash, keys))
+                .ConfigureAwait(false);
             _ = await session.RunAsync(
-                "UPDATE account SET replaced_hash = $1 WHERE id = $2 AND credential_version = $3", DigestOf(hash, keys),
+                "UPDATE account SET replaced_hash = $1 WHERE id = $2 AND credential_version = $3", digest,
                 account.Id.Value, account.CredentialVersion).ConfigureAwait(false);
         }
     }
@@ -27,7 +30,7 @@ internal sealed class ReplacedHashStore(ISqlEngine engine)
         user.Keys is { } keys && DigestOf(hash, keys) == await engine.ReadAsync(
             session => session.FindAsync(
                 "SELECT replaced_hash FROM account WHERE id = $1 AND replaced_hash IS NOT NULL",
-                static row => row.Text(0), user.Id.Value),
+                row => CredentialColumn.ReplacedHash.Open(session.Secrets.Key, row.Text(0)) ?? "", user.Id.Value),
             cancellationToken).ConfigureAwait(false);
 
     private static string DigestOf(string hash, ScramKeys keys) =>

@@ -231,6 +231,12 @@ public abstract class SealingSuite(SealingNode node) : IAsyncLifetime
         await node.OkAsync($"user add {name}3@{Domain} --hash", ScramKeysText.Write(imported));
         await node.OkAsync($"user remove {name}3@{Domain} --yes");
         await node.OkAsync($"admin add {name}4@{Domain} --tenant {Domain} --password", Password);
+        await node.OkAsync($"user add {name}5@{Domain} --hash", Bcrypt);
+        var hash = (await FindAsync($"{name}5")).ForeignHash!;
+        Assert.Null((await VerifyAsync($"{name}5", "abc")).Refusal);
+        var replaced = await FindAsync($"{name}5");
+        Assert.True(await node.Service<ReplacedHashStore>().MatchesAsync(replaced, hash, Cancelled));
+        var digest = HMACSHA256.HashData(replaced.Keys!.StoredKey.AsSpan(), Encoding.UTF8.GetBytes(hash));
         await AddAppPasswordAsync(name);
         var user = await FindAsync(name);
         await node.Running.Node.Store.Passwords.NoteAppPasswordUseAsync(
@@ -239,6 +245,7 @@ public abstract class SealingSuite(SealingNode node) : IAsyncLifetime
         return
         [
             .. Of(user.Keys!), .. Of(imported), .. hashes.Select(Of),
+            .. Of(replaced.Keys), Of(Convert.ToBase64String(digest)),
             .. Of((await node.Service<AdministratorStore>().FindAsync($"{name}4@{Domain}", Cancelled))!.Keys),
             Of(Convert.ToBase64String(user.AppPasswords[0].Keys.StoredKey.AsSpan())),
             .. sessions.Select(one => new Verifier(

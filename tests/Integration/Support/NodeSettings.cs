@@ -93,7 +93,7 @@ internal sealed class NodeSettings
         JsonObject file = new() { ["MailCluster"] = Root.DeepClone() };
         if (Program == Programs.MailCluster)
         {
-            // The default costs a tenth of a second for each administrator's login. Older releases lack the key.
+            // The default costs up to a second for each administrator's login. Older releases lack the key.
             (file["MailCluster"]!["Accounts"] ??= new JsonObject())["AdministratorIterations"] ??= 4096;
         }
 
