@@ -21,6 +21,7 @@ using MailCluster.Admin.Domains;
 using MailCluster.Admin.Expiry;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Feedback;
+using MailCluster.Admin.FormerUsers;
 using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Groups;
 using MailCluster.Admin.Homes;
@@ -123,6 +124,8 @@ internal static class AdminFeatures
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
         new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,
             () => RemovedJson.Default, RemovedCommands.AddTo),
+        new([typeof(FormerUserOperations), typeof(FormerUserStore)], FormerUserEndpoints.Map,
+            () => FormerUserJson.Default, FormerUserCommands.AddTo),
         new([typeof(RenameOperations), typeof(RenameStore), typeof(DomainMove)], RenameEndpoints.Map,
             () => RenameJson.Default, RenameCommands.AddTo),
         new([typeof(ReferenceOperations), typeof(Storage.References.ReferenceStore)], ReferenceEndpoints.Map,

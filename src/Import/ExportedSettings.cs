@@ -3,6 +3,7 @@ using System.Text.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Exports;
 using MailCluster.Import.Users;
+using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Transfers;
 
 namespace MailCluster.Import;
@@ -14,6 +15,9 @@ internal sealed class ExportedSettings
     private readonly int _parts;
     private readonly ExportKey? _key;
 
+    /// <summary>The tenant has a provider, and the export is older than permanent ids.</summary>
+    private readonly bool _lacksIds;
+
     /// <summary>Reads every part once, so that a wrong passphrase or a damaged file stops the import early.</summary>
     /// <exception cref="SourceFault">A part cannot be read.</exception>
     public ExportedSettings(string root, ExportSummary summary, string? passphrase)
@@ -23,10 +27,10 @@ internal sealed class ExportedSettings
             : summary.Salt is { } salt && System.Buffers.Text.Base64.IsValid(salt)
                 ? new ExportKey(passphrase, Convert.FromBase64String(salt))
                 : throw new SourceFault("The export was made without --with-secrets.");
-        for (var part = 1; part <= _parts; part++)
-        {
-            _ = Read(part);
-        }
+        var columns = Enumerable.Range(1, _parts).SelectMany(Read).SelectMany(static entry => entry.Tables.Values)
+            .SelectMany(static rows => rows).SelectMany(static row => row.Keys).ToHashSet();
+        _lacksIds = columns.Overlaps(["issuer", "external_id", "given_name"])
+            && !columns.Contains(DeclaredColumn.PermanentIdName);
     }
 
     /// <param name="request">The options of each request.</param>
@@ -34,6 +38,13 @@ internal sealed class ExportedSettings
         AdminClient client, Terminal terminal, string tenant, SettingsImport request,
         CancellationToken cancellationToken)
     {
+        if (_lacksIds)
+        {
+            terminal.Error.WriteLine(
+                "Warning: an export of version 0.7.0 has no ids. The old SCIM ids get 404 here, and single sign-on has "
+                + "a new redirect URI. \"move run --cluster\", a backup or an export of 0.8.0 brings the ids.");
+        }
+
         // An export without settings sends an empty part, which tells the node that the scripts have been imported.
         for (var part = 1; part <= Math.Max(_parts, 1); part++)
         {

@@ -34,6 +34,9 @@ internal class AuditEntry(AuditActor actor, string action, TenantId? tenant, str
     /// <summary>Names the tenant if the change itself creates it, so that its id is not known yet.</summary>
     public string? NewTenant { get; set; }
 
+    /// <summary>The permanent id of a user or tenant that the change removes, so that no query finds it.</summary>
+    public long? RemovedId { get; set; }
+
     public string Target => target;
 
     public AccountId? Account => account;

@@ -103,6 +103,12 @@ public sealed record AccountRecord(
     /// <summary>The person at the tenant's login provider to whom the user is linked, or null.</summary>
     internal string? ProviderSubject { get; init; }
 
+    /// <summary>The id by which other systems know the person. It is unique in the tenant.</summary>
+    internal long PermanentId { get; init; }
+
+    /// <summary>The person's tokens and sessions from before this time are refused.</summary>
+    internal DateTimeOffset? VoidBefore { get; init; }
+
     /// <summary>The tenant requires single sign-on, so the main password works nowhere.</summary>
     internal bool RequiresProvider { get; init; }
 

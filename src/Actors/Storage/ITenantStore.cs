@@ -30,6 +30,8 @@ public sealed record TenantTerms(
 public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains)
 {
     internal bool RequiresSecondFactor { get; init; }
+
+    internal long PermanentId { get; init; }
 }
 
 /// <summary>The scope of a usage listing.</summary>

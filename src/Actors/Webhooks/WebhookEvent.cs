@@ -53,12 +53,15 @@ internal sealed record WebhookEvent(
     /// <summary>The name of a tenant that the same commit creates.</summary>
     public string? NewTenant { get; init; }
 
+    /// <summary>The change of an account.changed event, which names the user whose id the event gets.</summary>
+    public AuditEntry? Change { get; init; }
+
     /// <summary>Returns none unless the entry records a change of a tenant, a domain or a user.</summary>
     public static IEnumerable<WebhookEvent> Of(AuditEntry entry, DateTimeOffset now) =>
         entry.Action.Split('.') is [var kind, not ("export" or "sync")] && s_accountObjects.Contains(kind)
             ? (entry.Itemized ?? entry.Changes).Chunk(ChangesMax).DefaultIfEmpty([]).Select(changes => new WebhookEvent(
                 EventKinds.AccountChanged, entry.Tenant ?? default, now, ("action", entry.Action),
-                ("target", entry.Target), ("changes", changes)) { NewTenant = entry.NewTenant })
+                ("target", entry.Target), ("changes", changes)) { NewTenant = entry.NewTenant, Change = entry })
             : [];
 
     /// <param name="id">The id without its brackets, or empty.</param>

@@ -9,7 +9,7 @@ namespace MailCluster.Admin.Administrators;
 internal static class AdministratorCommand
 {
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "admin", "Manages the administrators who log in to the console", Add, List, Password, Remove);
+        "admin", "Manages the administrators who log in to the console", Add, List, Password, Link, Remove);
 
     private static Argument<string> Name() => new("name") { Description = "The administrator's login name" };
 
@@ -54,11 +54,11 @@ internal static class AdministratorCommand
                 new UrlQuery("administrators").Add("tenant", arguments.GetValue(tenant)).ToString(),
                 AdministratorJson.Default.PageAdministratorView, cancellationToken);
             json.PrintListOr(arguments, rows, AdministratorJson.Default.AdministratorView, () => terminal.Table(
-                ["Name", "Role", "Tenant", "Second factor", "Added"],
+                ["Name", "Role", "Tenant", "Second factor", "Added", "User"],
                 [.. rows.Select(row => new[]
                 {
                     row.Name, row.Role, row.Tenant ?? "-", row.HasSecondFactor ? "yes" : "no",
-                    TimeText.Write(row.Created),
+                    TimeText.Write(row.Created), row.Locked ? $"{row.User ?? "removed"} (locked)" : row.User ?? "-",
                 })],
                 "There are no administrators. Add one with \"mailcluster admin add NAME\".", "Added"));
         });
@@ -80,6 +80,23 @@ internal static class AdministratorCommand
                 HttpMethod.Put, $"{PathOf(who)}/password", new AdministratorPassword(password),
                 AdministratorJson.Default.AdministratorPassword, cancellationToken);
             terminal.Line($"The password of {who} {(isGenerated ? $"is now {password}" : "was set.")}");
+        });
+    }
+
+    private static Command Link(Terminal terminal, AdminTarget target)
+    {
+        var name = Name();
+        var user = new Argument<string>("user") { Description = "The address of the same person's mailbox, or none" };
+        var command = new Command("link", "Sets the user with whom an administrator is locked") { name, user };
+        command.SetExamples("admin link desk@example.test ann@example.test", "admin link desk@example.test none");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            var (who, address) = (arguments.GetRequiredValue(name), arguments.GetRequiredValue(user));
+            await client.SendAsync(
+                HttpMethod.Put, $"{PathOf(who)}/user", new AdministratorUser(address),
+                AdministratorJson.Default.AdministratorUser, cancellationToken);
+            terminal.Line(
+                $"The administrator {who} is linked to {(address == AdministratorUser.None ? "no user" : address)}.");
         });
     }
 

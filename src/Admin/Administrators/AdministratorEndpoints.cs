@@ -25,10 +25,14 @@ internal static class AdministratorEndpoints
                 (string name, AdministratorPassword given, Caller caller, AdministratorOperations people,
                     CancellationToken cancel) => people.SetPasswordAsync(caller, name, given, cancel).NoContentAsync())
             .Describe("setAdministratorPassword", "Sets an administrator's password and ends their sessions", 404);
+        api.MapPut("/administrators/{name}/user",
+                (string name, AdministratorUser wanted, Caller caller, AdministratorOperations people,
+                    CancellationToken cancel) => people.LinkAsync(caller, name, wanted, cancel).NoContentAsync())
+            .Describe("linkAdministrator", "Sets the user with whom an administrator is locked", 404, 409);
         api.MapDelete("/administrators/{name}",
                 (string name, Caller caller, AdministratorOperations people, CancellationToken cancel) =>
                     people.RemoveAsync(caller, name, cancel).NoContentAsync())
             .Describe("removeAdministrator", "Removes an administrator", 404, 409)
-            .WithDescription("Tokens that the administrator created keep working.");
+            .WithDescription("Tokens that the administrator created keep working, unless they were stopped.");
     }
 }

@@ -11,7 +11,23 @@ internal sealed record AdministratorView(
     [property: Description(RoleText.Forms)] string Role,
     [property: Description("Null for staff of the host")] string? Tenant,
     bool HasSecondFactor,
-    DateTimeOffset Created);
+    DateTimeOffset Created)
+{
+    [Description("The permanent id. It is that of the user, if there is one")]
+    public string? Id { get; init; }
+
+    [Description("The address of the tenant's user who is the same person, or null")]
+    public string? User { get; init; }
+
+    [Description("The administrator cannot log in, because that user is suspended, contained, removed or converted")]
+    public bool Locked { get; init; }
+}
+
+internal sealed record AdministratorUser(
+    [property: Description("The address of a user of the administrator's tenant, or none")] string User)
+{
+    public const string None = "none";
+}
 
 internal sealed record NewAdministrator(
     [property: Description("The login name. A tenant must choose an address in one of its domains")] string Name,
@@ -26,5 +42,6 @@ internal sealed record AdministratorPassword([property: Description("8 to 1024 c
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(Page<AdministratorView>))]
 [JsonSerializable(typeof(NewAdministrator))]
+[JsonSerializable(typeof(AdministratorUser))]
 [JsonSerializable(typeof(AdministratorPassword))]
 internal sealed partial class AdministratorJson : JsonSerializerContext;

@@ -70,7 +70,7 @@ internal sealed class AdministratorOperations(
         return Refusal.From(
             await store.AddAsync(row, cancellationToken), "administrator", row.Name,
             $"There are already {AdministratorStore.PerTenantMax} administrators. Remove one first.") is { } refusal
-            ? refusal : View(row);
+            ? refusal : await FindAsync(caller, row.Name, cancellationToken);
     }
 
     /// <summary>Also ends the administrator's web sessions. The help desk may set only its own password.</summary>
@@ -88,6 +88,32 @@ internal sealed class AdministratorOperations(
         using var audit = caller.Audit("admin.password", found.Value!.Tenant, found.Value.Name);
         var keys = await hasher.HashForAdministratorAsync(caller, given.Password, cancellationToken);
         return Refusal.From(await store.SetKeysAsync(found.Value.Id, keys, cancellationToken), "administrator", name);
+    }
+
+    /// <summary>Says which user the administrator is. API tokens that were stopped are revoked.</summary>
+    public async Task<Refusal?> LinkAsync(
+        Caller caller, string name, AdministratorUser wanted, CancellationToken cancellationToken)
+    {
+        var found = await FindToChangeAsync(caller, name, store, cancellationToken);
+        if (found.Value is not { } row)
+        {
+            return found.Refusal;
+        }
+
+        if (row.Id == caller.Administrator)
+        {
+            return Refusal.Conflict("You cannot change your own link", "Ask another administrator.");
+        }
+
+        var user = await lookup.FindUserAsync(caller, wanted.User, cancellationToken);
+        if (wanted.User != AdministratorUser.None && (user is not { IsShared: false } || user.Tenant != row.Tenant
+            || Folded.LocalPart(user.LocalPart) == ImportPlan.Postmaster))
+        {
+            return Refusal.Invalid("The user", "Name a person's own mailbox in the administrator's tenant, or none.");
+        }
+
+        using var audit = caller.Audit("admin.link", row.Tenant, row.Name).Set("user", row.User, wanted.User);
+        return Refusal.From(await store.LinkAsync(row.Id, user, cancellationToken), "administrator", name);
     }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken)
@@ -117,5 +143,8 @@ internal sealed class AdministratorOperations(
             $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");
 
     private static AdministratorView View(AdministratorRow row) =>
-        new(row.Name, ((Role)row.Role).Name(), row.TenantName, row.HasSecondFactor, row.Created);
+        new(row.Name, ((Role)row.Role).Name(), row.TenantName, row.HasSecondFactor, row.Created)
+        {
+            Id = IdentityRules.Text(row.PermanentId), User = row.User, Locked = row.IsLocked,
+        };
 }

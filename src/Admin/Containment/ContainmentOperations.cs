@@ -17,7 +17,7 @@ namespace MailCluster.Admin.Containment;
 internal sealed class ContainmentOperations(
     CallerDirectory lookup, ContainmentStore store, ForwardingOperations forwarding, SieveOperations sieve,
     ReplyOperations replies, QueueWrites queue, AuditLog auditLog, NewPasswords hasher, IShareStore shares,
-    SetUpStore setUp)
+    SetUpStore setUp, AdministratorStore administrators)
 {
     private const int ShownMax = 100;
     private const int RowsPerCommit = 500;
@@ -62,6 +62,12 @@ internal sealed class ContainmentOperations(
             var keys = await hasher.HashAsync(caller, null, RandomNumberGenerator.GetHexString(64), cancel);
             caller.Warn(user.DirectoryKey is null ? null
                 : "Change the password in the directory before you release the account.");
+            foreach (var same in await administrators.ListAsync(user, cancel))
+            {
+                caller.Warn($"This also locks the administrator {same.Name}, and voids the API tokens that they made. "
+                    + "Give that administrator a new password before you release the account.");
+            }
+
             using var audit = caller.Audit("user.contain", user).Set("contained", user.IsContained, true)
                 .Set("appPasswords", user.AppPasswords.Length, 0);
             return Refusal.From(await store.ContainAsync(user, keys, caller.IsHost, cancel), "user", address);

@@ -109,6 +109,11 @@ internal sealed class DomainOperations(
             return Refusal.Forbidden($"{domain.Name} has its own limits, so only the host can remove it.");
         }
 
+        if (caller.RequireOther(domain) is { } own)
+        {
+            return own;
+        }
+
         if (!withContents && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)
         {
             return Refusal.Conflict(

@@ -78,6 +78,7 @@ internal static class GroupCommand
                 terminal.Line($"Address: {string.Join(", ", group.Addresses.DefaultIfEmpty("none"))}");
                 terminal.Line($"Writers: {group.Writers}");
                 terminal.Line($"Members: {string.Join(", ", group.Members!.DefaultIfEmpty("none"))}");
+                terminal.Line($"Id: {group.Id}");
             });
         });
     }

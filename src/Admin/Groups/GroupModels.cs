@@ -15,7 +15,11 @@ internal sealed record GroupView(
     int MemberCount,
     [property: Description("The addresses of the members. A list of groups omits them")]
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    IReadOnlyList<string>? Members = null);
+    IReadOnlyList<string>? Members = null)
+{
+    [Description("The permanent id. It survives renames, exports and restores")]
+    public string? Id { get; init; }
+}
 
 internal sealed record NewGroup(
     string Name,

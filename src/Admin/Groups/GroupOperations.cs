@@ -5,6 +5,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Renames;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Scim;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Stores;
@@ -132,11 +135,40 @@ internal sealed class GroupOperations(
                 group.Name,
                 (await DescribeAsync(caller, group, null, skipsQueue, cancellationToken)).References!));
 
-    private static string[]? AddressesOf(IReadOnlyList<AccountRecord> users) =>
+    /// <summary>Writes a SCIM request in one commit. The caller has been checked.</summary>
+    /// <param name="before">Has no name if the group is new.</param>
+    internal async Task<Refusal?> ProvisionAsync(
+        Caller caller, TenantId tenant, ScimGroup before, GroupEdit edit, CancellationToken cancellationToken)
+    {
+        if (edit.Name is not null && !GroupText.IsName(edit.Name))
+        {
+            return Refusal.Invalid("The name", GroupText.NameRule);
+        }
+
+        var (isNew, name) = (before.DisplayName is null, before.DisplayName ?? edit.Name!);
+        using var audit = AuditScope.Empty(caller.Actor);
+        AuditEntry? Entry(bool isDue, string action) => isDue ? audit.Add(action, tenant, name) : null;
+        _ = Entry(isNew, "group.add");
+        var members = Entry(edit.Added.Count + edit.Removed.Count > 0, "group.members")
+            ?.Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
+        _ = Entry(edit.ExternalId is not null, "group.scim")
+            ?.Set("externalId", before.ExternalId, edit.ExternalId is "" ? null : edit.ExternalId);
+        var renamed = Entry(!isNew && edit.Name is not null, "group.change")?.Set("name", name, edit.Name);
+        return isNew ? RefusalOf(await store.AddAsync(tenant, edit, cancellationToken), name, edit)
+            : await store.FindAsync(tenant, before.Row, cancellationToken) is not { } group
+                ? Refusal.NotFound("group", name)
+            : group.IsFromDirectory && (members ?? renamed) is not null ? s_fromDirectory
+            : await ApplyAsync(caller, group, edit, members ?? renamed, cancellationToken);
+    }
+
+    private static string[]? AddressesOf(IReadOnlyList<GroupMember> users) =>
         users.Count == 0 ? null : [.. users.Select(static user => user.Address)];
 
     private static GroupView View(GroupRecord group) =>
-        new(group.Name, group.Addresses, group.Writers.Name(), group.IsFromDirectory, group.Members);
+        new(group.Name, group.Addresses, group.Writers.Name(), group.IsFromDirectory, group.Members)
+        {
+            Id = IdentityRules.Text(group.PermanentId),
+        };
 
     private static Refusal? RefusalOf(GroupOutcome outcome, string name, GroupEdit edit) => outcome switch
     {
@@ -180,12 +212,12 @@ internal sealed class GroupOperations(
     /// <summary>Makes a change, and names the references that do not follow it.</summary>
     /// <param name="edit">Null removes the group.</param>
     private async Task<Refusal?> ApplyAsync(
-        Caller caller, GroupRecord group, GroupEdit? edit, AuditScope audit, CancellationToken cancellationToken)
+        Caller caller, GroupRecord group, GroupEdit? edit, AuditEntry? audit, CancellationToken cancellationToken)
     {
         var preview = caller.OnWarning is null ? null
             : await SearchAsync(group, edit, new(caller.IsHost), cancellationToken);
         var filters = await ListTeamFiltersAsync(group, edit, cancellationToken);
-        audit.SetAffected(caller, preview?.References);
+        audit?.SetAffected(caller, preview?.References);
         var outcome = await (edit is null
             ? store.RemoveAsync(group, cancellationToken) : store.ChangeAsync(group, edit, cancellationToken));
         var refusal = RefusalOf(outcome, group.Name, edit ?? new());
@@ -294,7 +326,7 @@ internal sealed class GroupOperations(
                     RefusalKind.NotFound, "No such domain", $"The tenant {tenant.Name} has no domain {domain}.");
     }
 
-    private async Task<Outcome<AccountRecord[]>> FindUsersAsync(
+    private async Task<Outcome<GroupMember[]>> FindUsersAsync(
         TenantState tenant, IReadOnlyList<string>? addresses, CancellationToken cancellationToken)
     {
         if (addresses?.Count > MembersPerRequestMax)
@@ -314,7 +346,7 @@ internal sealed class GroupOperations(
             users.Add(found.Value);
         }
 
-        return users.DistinctBy(static user => user.Id).ToArray();
+        return users.DistinctBy(static user => user.Id).Select(GroupMember.Of).ToArray();
     }
 
     /// <summary>The refusal is the same whether or not another tenant has the address (invariant I9).</summary>

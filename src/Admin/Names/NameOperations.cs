@@ -1,3 +1,4 @@
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
@@ -9,6 +10,12 @@ internal sealed class NameOperations(CallerDirectory lookup, UserStore users)
 {
     public static Refusal? Check(string? name) => name is null || PersonName.IsValid(name) ? null
         : Refusal.Invalid("The name", $"Use at most {PersonName.LengthMax} characters and no control characters.");
+
+    /// <summary>Returns null if the user can be given that name.</summary>
+    public static Refusal? Check(AccountRecord user, string? name) => Check(name)
+        ?? (user.DirectoryKey is null || PersonName.Clean(name) == user.DisplayName ? null : Refusal.Conflict(
+            "The name is kept in a directory",
+            $"Change the name of {user.Address} in the organization's LDAP or Active Directory."));
 
     public Task<Outcome<NameView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
@@ -24,11 +31,9 @@ internal sealed class NameOperations(CallerDirectory lookup, UserStore users)
                 return null;
             }
 
-            if (user.DirectoryKey is not null)
+            if (Check(user, text) is { } refusal)
             {
-                return Refusal.Conflict(
-                    "The name is kept in a directory",
-                    $"Change the name of {user.Address} in the organization's LDAP or Active Directory.");
+                return refusal;
             }
 
             using var audit = caller.Audit("user.name", user).Set("name", user.DisplayName, name);

@@ -97,7 +97,8 @@ internal sealed class AccessOperations(
         }
 
         await store.AddAsync(
-            [.. people.Zip(links, static (user, link) => (new Invitee(user), link.Hash))], expires, cancellationToken);
+            [.. people.Zip(links, (user, link) => (new Invitee(user) { Maker = caller.Maker }, link.Hash))],
+            expires, cancellationToken);
         return people.Zip(
             links, (user, link) => new AccessView(user.Address, user.DisplayName, null, link.Link, expires));
     }

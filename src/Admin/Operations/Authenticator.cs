@@ -28,6 +28,12 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
     /// <inheritdoc cref="AccountRecord.ProviderSubject"/>
     public string? ProviderSubject { get; init; }
 
+    /// <inheritdoc cref="AccountRecord.PermanentId"/>
+    public long PermanentId { get; init; }
+
+    /// <inheritdoc cref="AccountRecord.VoidBefore"/>
+    public DateTimeOffset? VoidBefore { get; init; }
+
     /// <summary>This is never true for an administrator, who must be able to repair the provider's settings.</summary>
     public bool RequiresProvider { get; init; }
 
@@ -130,10 +136,15 @@ internal sealed class Authenticator(
         ? Of(await administrators.FindAsync(-id, cancellationToken))
         : Of(await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(id)), cancellationToken));
 
-    private static Login? Of(AdministratorRow? row) => row is null or { IsTenantSuspended: true } ? null : new(
+    private static Login? Of(AdministratorRow? row) => row is not { CanLogIn: true } ? null : new(
         -row.Id, Stamp(SessionStamps.Of(row.Keys), row.PasswordProblem),
-        new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id },
-        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor)) { ProviderSubject = row.ProviderSubject };
+        new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id, Maker = row.Name, User = row.User },
+        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor))
+    {
+        ProviderSubject = row.ProviderSubject,
+        PermanentId = row.PermanentId,
+        VoidBefore = row.VoidBefore,
+    };
 
     private static Login? Of(AccountRecord? user) => user is not { Suspended: false, HasNoLogin: false } ? null : new(
         user.Id.Value,
@@ -142,6 +153,8 @@ internal sealed class Authenticator(
         Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword)
     {
         ProviderSubject = user.ProviderSubject,
+        PermanentId = user.PermanentId,
+        VoidBefore = user.VoidBefore,
         RequiresProvider = user.RequiresProvider,
     };
 

@@ -24,6 +24,15 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>The id of an administrator who has logged in. Null for tokens.</summary>
     public long? Administrator { get; init; }
 
+    /// <summary>The address of the user who is that administrator, or null.</summary>
+    public string? User { get; init; }
+
+    /// <summary>The name of that administrator, or of the one who has made the caller's token.</summary>
+    public string? Maker { get; init; }
+
+    /// <summary>True for a token whose maker has left. Only the SCIM server takes it, for deactivations.</summary>
+    public bool IsStopped { get; init; }
+
     /// <summary>The <see cref="Login.Id"/> of a person. Null for tokens and jobs.</summary>
     public long? LoginId => Account?.Value ?? -Administrator;
 
@@ -93,7 +102,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
             ? null : s_readOnly);
     }
 
-    public Refusal? RequireApiScope() => IsForScimOnly ? Refusal.Forbidden("This token works only for SCIM.") : null;
+    public Refusal? RequireApiScope() => IsForScimOnly ? Refusal.Forbidden("This token works only for SCIM.")
+        : IsStopped ? Refusal.Forbidden($"This token is stopped, because its maker {Maker} was locked. Add a new one.")
+        : null;
 
     /// <summary>
     /// Refuses a token that would expire before the access that it creates. Every operation calls this that can yield
@@ -108,6 +119,13 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     public Refusal? RequireForCredentials(AccountRecord user) =>
         !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
         : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
+
+    /// <summary>Refuses an administrator who would lock their own login together with this user.</summary>
+    public Refusal? RequireOther(AccountRecord? user) => RefuseLockout(User is not null && User == user?.Address);
+
+    /// <inheritdoc cref="RequireOther(AccountRecord?)"/>
+    public Refusal? RequireOther(DomainRecord domain) =>
+        RefuseLockout(User?.EndsWith($"@{domain.Name}", StringComparison.Ordinal) == true);
 
     /// <summary>Whether the caller can reach the objects of this tenant. Null means those of the host.</summary>
     public bool Manages(TenantId? tenant) => Role != Role.User && (Tenant is null || Tenant == tenant);
@@ -127,4 +145,7 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
     public AuditScope Audit(string action, AccountRecord user) =>
         new(Actor, action, user.Tenant, user.Address, user.Id);
+
+    private Refusal? RefuseLockout(bool isOwn) => !isOwn ? null
+        : Refusal.Conflict("This would lock you out", $"{User} is your own mailbox. Ask another administrator.");
 }

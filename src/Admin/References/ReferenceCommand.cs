@@ -33,6 +33,7 @@ internal static class ReferenceCommand
     {
         var (user, forwarding, incoming) = shown;
         terminal.Line(user.Name is null ? $"User: {user.Address}" : $"User: {user.Name} <{user.Address}>");
+        terminal.Line($"Id: {user.Id}");
         terminal.Line($"State: {UserCommand.State(user)}");
         terminal.Line($"Forwards to: {string.Join(", ", forwarding.Targets.DefaultIfEmpty("nobody"))}");
         terminal.Line($"Aliases: {string.Join(", ", incoming.Aliases.DefaultIfEmpty("none"))}");

@@ -175,7 +175,8 @@ internal sealed class RenameOperations(
         return change is null ? report : await references.FindAsync(change, report, cancellationToken);
     }
 
-    private async Task<Refusal?> CheckAsync(
+    /// <summary>Returns null if the caller may give the user that address, provided that it is free.</summary>
+    internal async Task<Refusal?> CheckAsync(
         Caller caller, AccountRecord user, string address, DomainRecord domain, CancellationToken cancellationToken)
     {
         if (DomainContents.IsPostmaster(user.Address) || DomainContents.IsPostmaster(address))

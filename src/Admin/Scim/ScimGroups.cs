@@ -1,14 +1,14 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Scim;
 using MailCluster.Storage.Stores.Sharing;
 using MailCluster.Storage.Stores.SingleSignOn;
 
 namespace MailCluster.Admin.Scim;
 
-/// <summary>Serves /Groups, in the same way as <see cref="ScimUsers"/>.</summary>
+/// <summary>Serves /Groups. A request is applied whole or not at all.</summary>
 internal sealed class ScimGroups(ScimStore store, GroupOperations groups) : IScimResources
 {
     /// <summary>A page ends early once its groups have this many members.</summary>
@@ -41,100 +41,83 @@ internal sealed class ScimGroups(ScimStore store, GroupOperations groups) : ISci
 
     public async Task<ScimReply> AddAsync(ScimRequest request, List<ScimChange> changes)
     {
-        if (new ScimGroup(0, null, null).TryApply(changes, out var wanted) is { } error)
+        var none = new ScimGroup(0, null, null);
+        var error = none.TryApply(changes, out var wanted);
+        if ((request.Fault ?? error) is { } fault)
         {
-            return ScimReply.Of(error);
+            return ScimReply.Of(fault);
         }
 
-        var name = wanted.DisplayName!;
-        var added = (await FindAddressesAsync(request, wanted.Members)).Refusal
-            ?? await groups.AddAsync(request.Caller, request.TenantName, new(name), request.Cancel);
-        var group = await FindAsync(request, ScimSelection.GroupByName(request.Tenant, name));
-        if (added.IsRefused || group is null)
-        {
-            return group is not null ? ScimReply.Taken(name)
-                : ScimReply.Of(added.Refusal ?? Refusal.NotFound("group", name));
-        }
-
-        var reply = await ChangeAsync(request, group.Id, changes, isWhole: true);
-        return reply.Status != StatusCodes.Status200OK ? reply
-            : new(StatusCodes.Status201Created, reply.Body, ScimDocuments.LocationOf(request, "Group", group.Id));
+        var refusal = await WriteAsync(request, none, wanted);
+        var group = await FindAsync(request, ScimSelection.GroupByName(request.Tenant, wanted.DisplayName!));
+        return group is null ? ScimReply.Of(refusal ?? Refusal.NotFound("group", wanted.DisplayName!))
+            : refusal is not null ? ScimReply.Taken(wanted.DisplayName!)
+            : new(
+                StatusCodes.Status201Created, ScimDocuments.Group(request, group),
+                ScimDocuments.LocationOf(request, "Group", group.Id));
     }
 
     /// <remarks>PATCH gets no body, because a group can be large (RFC 7644 §3.5.2).</remarks>
     public async Task<ScimReply> ChangeAsync(ScimRequest request, long id, List<ScimChange> changes, bool isWhole)
     {
-        if (await FindAsync(request, ScimSelection.ById(request.Tenant, id)) is not { } group)
+        // Removed users are not shown, but they can leave, so that restoring them does not bring the rights back.
+        if (await FindAsync(request, ScimSelection.ById(request.Tenant, id), withRemoved: true) is not { } group)
         {
             return ScimReply.NotFound("group");
         }
 
-        // Removed users are not shown, but they can leave, so that restoring them does not bring the rights back.
-        var removed = await store.ListRemovedMembersAsync(request.Tenant, id, request.Cancel);
-        group = group with { Members = group.Members.Union(removed) };
-        return (isWhole ? new(id, null, null) : group).TryApply(changes, out var wanted) is { } error
-            ? ScimReply.Of(error)
+        var error = (isWhole ? new(id, null, null) : group).TryApply(changes, out var wanted);
+        return (request.Fault ?? error) is { } fault ? ScimReply.Of(fault)
             : await WriteAsync(request, group, wanted) is { } refusal ? ScimReply.Of(refusal)
             : isWhole || request.Query.ContainsKey("attributes") ? await GetAsync(request, id) : ScimReply.NoContent;
     }
 
     public async Task<ScimReply> RemoveAsync(ScimRequest request, long id) =>
         await FindAsync(request, ScimSelection.ById(request.Tenant, id)) is not { } group ? ScimReply.NotFound("group")
+        : request.Fault is { } fault ? ScimReply.Of(fault)
         : await groups.RemoveAsync(request.Caller, request.TenantName, group.DisplayName!, request.Cancel)
             is { } refusal ? ScimReply.Of(refusal) : ScimReply.NoContent;
 
-    /// <summary>Members leave first, so that they lose their rights even if another change is refused.</summary>
+    private static GroupMember[] UsersOf(IEnumerable<ScimMember> members) =>
+        [.. from one in members where one.Address is not null select new GroupMember(one.Account, one.Address!, null)];
+
+    /// <summary>A former user does not join, but is no error, because a provider may go on listing one.</summary>
     private async Task<Refusal?> WriteAsync(ScimRequest request, ScimGroup group, ScimGroup wanted)
     {
-        var (caller, tenant, name, cancel) = (request.Caller, request.TenantName, group.DisplayName!, request.Cancel);
-        long[] gone = [.. group.Members.Except(wanted.Members)];
-        await store.DropRemovedMembersAsync(request.Tenant, group.Id, gone, cancel);
-        var leaving = await store.ListAddressesAsync(request.Tenant, gone, cancel);
-        var (joining, unknown) = await FindAddressesAsync(request, wanted.Members.Except(group.Members));
-        var steps = leaving.Chunk(GroupOperations.MembersPerRequestMax)
-            .Select(static some => new GroupMembersChange(Remove: some))
-            .Concat(joining.Chunk(GroupOperations.MembersPerRequestMax)
-                .Select(static some => new GroupMembersChange(Add: some)));
-
-        // A group whose members are replaced is empty only between the steps, which deserves no warning.
-        var actor = joining.Length > 0 ? caller with { OnWarning = null } : caller;
-        Refusal? refusal = null;
-        foreach (var step in steps)
+        long[] added = [.. wanted.Members.Except(group.Members)], gone = [.. group.Members.Except(wanted.Members)];
+        if (added.Length > GroupStore.MembersMax)
         {
-            refusal ??= await groups.ChangeMembersAsync(actor, tenant, name, step, cancel);
+            return Refusal.Invalid("The list of members", $"A group can have {GroupStore.MembersMax} members.");
         }
 
-        if (refusal is null && wanted.ExternalId != group.ExternalId)
+        var joining = await store.FindMembersAsync(request.Tenant, added, request.Cancel);
+        if (added.Except(joining.Select(static one => one.Id)).ToList() is [var unknown, ..])
         {
-            using var audit = caller.Audit("group.scim", request.Tenant, name)
-                .Set("externalId", group.ExternalId, wanted.ExternalId);
-            await store.SaveAsync(request.Tenant, wanted, cancel);
+            return Refusal.Invalid(
+                $"The member {IdentityRules.Text(unknown)}",
+                "Only users of this tenant can be members. Groups cannot contain groups.");
         }
 
-        var renamed = wanted.DisplayName!;
-        return refusal
-            ?? (renamed == name ? null : await groups.ChangeAsync(caller, tenant, name, new(renamed), cancel))
-            ?? unknown;
+        var leaving = await store.FindMembersAsync(request.Tenant, gone, request.Cancel);
+        var edit = new GroupEdit
+        {
+            Name = wanted.DisplayName == group.DisplayName ? null : wanted.DisplayName,
+            ExternalId = wanted.ExternalId == group.ExternalId ? null : wanted.ExternalId ?? "",
+            Added = UsersOf(joining),
+            Removed = UsersOf(leaving),
+            RemovedUsers = [.. from one in leaving where one.Address is null select one.Account.Value],
+        };
+        return edit is { Name: null, ExternalId: null, Added: [], Removed: [], RemovedUsers: [] } ? null
+            : await groups.ProvisionAsync(request.Caller, request.Tenant, group, edit, request.Cancel);
     }
 
-    /// <summary>Returns the users that were found, and a refusal if some were not.</summary>
-    private async Task<(string[] Found, Refusal? Refusal)> FindAddressesAsync(
-        ScimRequest request, ImmutableSortedSet<long> ids)
-    {
-        if (ids.Count > GroupStore.MembersMax)
-        {
-            return ([], Refusal.Invalid("The list of members", $"A group can have {GroupStore.MembersMax} members."));
-        }
-
-        var found = await store.ListAddressesAsync(request.Tenant, [.. ids], request.Cancel);
-        return ([.. found], found.Length == ids.Count ? null
-            : Refusal.Invalid("A member", "Only users of this tenant can be members. Groups cannot contain groups."));
-    }
-
-    private async Task<ScimGroup?> FindAsync(ScimRequest request, ScimSelection selection) =>
+    private async Task<ScimGroup?> FindAsync(ScimRequest request, ScimSelection selection, bool withRemoved = false) =>
         (await store.ListGroupsAsync(selection, 0, 1, request.Cancel)).Page is [var group]
-            ? await WithMembersAsync(request, group) : null;
+            ? await WithMembersAsync(request, group, withRemoved) : null;
 
-    private async Task<ScimGroup> WithMembersAsync(ScimRequest request, ScimGroup group) =>
-        group with { Members = [.. await store.ListMembersAsync(request.Tenant, group.Id, request.Cancel)] };
+    private async Task<ScimGroup> WithMembersAsync(ScimRequest request, ScimGroup group, bool withRemoved = false) =>
+        group with
+        {
+            Members = [.. await store.ListMembersAsync(request.Tenant, group.Row, withRemoved, request.Cancel)],
+        };
 }

@@ -16,6 +16,9 @@ internal sealed record ScimRequest(
     /// <summary>The most resources in one page.</summary>
     public const int PageMax = 200;
 
+    /// <summary>Why a change must be refused, whatever it asks for. A deactivation in it still takes effect.</summary>
+    public ScimError? Fault { get; init; }
+
     /// <summary>RFC 7644 §3.4.2.4 corrects a number that is out of range.</summary>
     public long StartIndex => Math.Max(Number("startIndex") ?? 1, 1);
 
@@ -40,6 +43,9 @@ internal sealed record ScimReply(int Status, JsonObject? Body = null, string? Lo
 {
     public static ScimReply NoContent { get; } = new(StatusCodes.Status204NoContent);
 
+    public static ScimReply Stale { get; } =
+        Of(new ScimError(503, null, "Another request has just changed the same user. Repeat this one."));
+
     public static ScimReply Of(ScimError error) => new(error.Status, ScimDocuments.Error(error));
 
     public static ScimReply Of(Refusal refusal) => Of(refusal.Kind switch
@@ -50,6 +56,9 @@ internal sealed record ScimReply(int Status, JsonObject? Body = null, string? Lo
         RefusalKind.Invalid or RefusalKind.NotFound => ScimError.Value($"{refusal.Title}. {refusal.Detail}"),
         _ => new ScimError(refusal.ToProblem().StatusCode, null, refusal.Detail),
     });
+
+    public ScimReply AsCreated(string location) =>
+        Status == StatusCodes.Status200OK ? new(StatusCodes.Status201Created, Body, location) : this;
 
     public static ScimReply NotFound(string what) => Of(new ScimError(404, null, $"There is no such {what}."));
 

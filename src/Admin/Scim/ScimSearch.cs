@@ -20,7 +20,7 @@ internal static class ScimSearch
             parts.Add(attribute.Replace(Enterprise, "", StringComparison.Ordinal) switch
             {
                 "id" => ScimSelection.ById(tenant, IdOf(value)),
-                "username" or "emails" or "emails.value" => ScimSelection.ByRow(
+                "username" or "emails" or "emails.value" => ScimSelection.UserByAddress(
                     tenant, (await lookup.FindUserAsync(request.Caller, value, request.Cancel))?.Id.Value ?? 0),
                 "externalid" => ScimSelection.ByExternalId(tenant, value),
                 "displayname" => ScimSelection.UserByName(tenant, value),

@@ -31,8 +31,9 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
     public static ScimServer Create(IServiceProvider node)
     {
         var store = new ScimStore(node.GetRequiredService<ISqlEngine>());
+        var writer = ActivatorUtilities.CreateInstance<ScimUserWriter>(node);
         return ActivatorUtilities.CreateInstance<ScimServer>(
-            node, ActivatorUtilities.CreateInstance<ScimUsers>(node, store),
+            node, ActivatorUtilities.CreateInstance<ScimUsers>(node, store, writer),
             ActivatorUtilities.CreateInstance<ScimGroups>(node, store));
     }
 
@@ -102,7 +103,8 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
 
         return method == "POST" ? await resources.AddAsync(request, ScimChange.OfResource(body))
             : method == "PUT" ? await resources.ChangeAsync(request, id, ScimChange.OfResource(body), isWhole: true)
-            : ScimChange.TryReadPatch(body, out var changes) is { } error ? ScimReply.Of(error)
+            : ScimChange.TryReadPatch(body, out var changes) is { } error
+                ? await resources.ChangeAsync(request with { Fault = error }, id, changes, isWhole: false)
             : await resources.ChangeAsync(request, id, changes, isWhole: false);
     }
 
@@ -124,7 +126,9 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
             return ScimReply.Of(new ScimError(401, null, "Send a tenant's API token as \"Authorization: Bearer\"."));
         }
 
-        caller = caller with { IsForScimOnly = false };
+        // A leaver's token is still the provider's too, and must not fail to lock out the next leaver.
+        var stopped = (caller with { IsForScimOnly = false }).RequireApiScope();
+        caller = caller with { IsForScimOnly = false, IsStopped = false };
         var permission = HttpMethods.IsGet(http.Request.Method) ? Permission.ReadTenant : Permission.ChangeTenant;
         var scope = caller.Require(permission) ?? await lookup.FindScopeAsync(caller, null, http.RequestAborted);
         if (scope.Value is not { Id: { } tenant, Name: { } name })
@@ -141,7 +145,10 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
             },
             tenant, name,
             $"{http.Request.Scheme}://{http.Request.Host.ToUriComponent()}{Prefix}", http.Request.Query,
-            HttpMethods.IsGet(http.Request.Method) ? http.RequestAborted : CancellationToken.None));
+            HttpMethods.IsGet(http.Request.Method) ? http.RequestAborted : CancellationToken.None)
+        {
+            Fault = stopped is null ? null : new(StatusCodes.Status403Forbidden, null, stopped.Detail),
+        });
     }
 
     private async Task<ScimReply> RouteAsync(HttpContext http, ScimRequest request)

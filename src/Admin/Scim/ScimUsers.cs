@@ -1,8 +1,9 @@
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.References;
+using MailCluster.Admin.Removed;
 using MailCluster.Admin.Renames;
 using MailCluster.Admin.Users;
-using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Scim;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
@@ -10,15 +11,14 @@ using MailCluster.Storage.Stores.SingleSignOn;
 
 namespace MailCluster.Admin.Scim;
 
-/// <summary>
-/// Serves /Users. The usual operations do the work, with their permissions and audit entries. Each step is a commit of
-/// its own.
-/// </summary>
+/// <summary>Serves /Users. A request is applied whole or not at all, but a deactivation always is.</summary>
 internal sealed class ScimUsers(
-    ScimStore store, CallerDirectory lookup, UserOperations users, NameOperations names, RenameOperations renames,
-    SuspensionOperations suspensions)
-    : IScimResources
+    ScimStore store, ScimUserWriter writer, CallerDirectory lookup, UserOperations users, RenameOperations renames,
+    ReferenceOperations references, RestoreRoom room) : IScimResources
 {
+    /// <summary>A change starts again if another one has come between its read and its write.</summary>
+    private const int AttemptsMax = 10;
+
     public async Task<ScimReply> ListAsync(ScimRequest request, IReadOnlyList<ScimFilter> filter)
     {
         var selection = await ScimSearch.OfUsersAsync(request, filter, lookup);
@@ -40,72 +40,120 @@ internal sealed class ScimUsers(
     /// <remarks>A password in the request is ignored. Okta sends a random one even if none was asked for.</remarks>
     public async Task<ScimReply> AddAsync(ScimRequest request, List<ScimChange> changes)
     {
-        if (new ScimUser(0, null, IsActive: true).TryApply(changes, out var wanted) is { } error)
+        var error = new ScimUser(0, null, IsActive: true).TryApply(changes, out var wanted);
+        if ((request.Fault ?? error) is { } fault)
         {
-            return ScimReply.Of(error);
+            return ScimReply.Of(fault);
         }
 
-        var user = new NewUser(wanted.UserName!) { WithoutPassword = true, Name = wanted.DisplayName };
-        var added = await users.AddAsync(request.Caller, user, request.Cancel);
-        if (added.IsRefused)
+        var found = NameOperations.Check(wanted.DisplayName) ?? await FindAddressAsync(request, wanted.UserName!);
+        if (found.Value is not { } address)
         {
-            return await FindIdAsync(request, wanted.UserName!) is 0
-                ? ScimReply.Of(added.Refusal) : ScimReply.Taken(wanted.UserName!);
+            return ScimReply.Of(found.Refusal!);
         }
 
-        var id = await FindIdAsync(request, wanted.UserName!);
-        var reply = await ChangeAsync(request, id, changes, isWhole: true);
-        return reply.Status != StatusCodes.Status200OK ? reply
-            : new(StatusCodes.Status201Created, reply.Body, ScimDocuments.LocationOf(request, "User", id));
+        var hasRoom = await room.CheckUserAsync(address.LocalPart, address.Domain, request.Cancel) is null;
+        using var audit = AuditScope.Empty(request.Caller.Actor);
+        if (ReplyTo(await writer.AddAsync(address, wanted, hasRoom, audit, request.Cancel), wanted) is { } refused)
+        {
+            return refused;
+        }
+
+        await references.WarnOfInheritedAsync(request.Caller, wanted.UserName!, request.Cancel);
+        var id = (await lookup.FindUserAsync(request.Caller, wanted.UserName!, request.Cancel))?.PermanentId ?? 0;
+        return (await GetAsync(request, id)).AsCreated(ScimDocuments.LocationOf(request, "User", id));
     }
 
     public async Task<ScimReply> ChangeAsync(ScimRequest request, long id, List<ScimChange> changes, bool isWhole)
+    {
+        var refused = ScimReply.Stale;
+        for (var attempt = 0; attempt < AttemptsMax && refused == ScimReply.Stale; attempt++)
+        {
+            refused = await TryChangeAsync(request, id, changes, isWhole);
+        }
+
+        if (refused is not null && ScimUser.ActiveIn(changes) == false)
+        {
+            await DeactivateAsync(request, id);
+        }
+
+        return refused ?? await GetAsync(request, id);
+    }
+
+    public async Task<ScimReply> RemoveAsync(ScimRequest request, long id)
+    {
+        if (request.Fault is { } fault)
+        {
+            await DeactivateAsync(request, id);
+            return ScimReply.Of(fault);
+        }
+
+        return await FindAsync(request, id) is not { } user ? ScimReply.NotFound("user")
+            : await users.RemoveAsync(request.Caller, user.UserName!, forGood: false, request.Cancel) is { } refusal
+                ? ScimReply.Of(refusal) : ScimReply.NoContent;
+    }
+
+    private static ScimReply? ReplyTo(ScimOutcome outcome, ScimUser wanted) => outcome switch
+    {
+        ScimOutcome.Done => null,
+        ScimOutcome.NameTaken => ScimReply.Taken(wanted.UserName!),
+        ScimOutcome.ExternalIdTaken => ScimReply.Taken($"A user with the externalId {wanted.ExternalId}"),
+        ScimOutcome.TenantFull => ScimReply.Of(new ScimError(409, null, "The tenant has reached its user limit.")),
+        ScimOutcome.MayBeRemoved => ScimReply.Of(new ScimError(
+            409, "uniqueness",
+            $"{wanted.UserName} may be a removed user whose mail is still kept. An administrator must restore that "
+            + "user, or else add the new one.")),
+        _ => ScimReply.Stale,
+    };
+
+    /// <returns>Null if the change was made.</returns>
+    private async Task<ScimReply?> TryChangeAsync(ScimRequest request, long id, List<ScimChange> changes, bool isWhole)
     {
         if (await FindAsync(request, id) is not { } user)
         {
             return ScimReply.NotFound("user");
         }
 
-        // The state comes first, so that a leaver is suspended even if another change is refused.
-        var before = isWhole ? new(id, user.UserName, user.IsActive) : user;
-        var error = before.TryApply(changes, out var wanted);
-        var refusal = wanted.IsActive == user.IsActive || (error is not null && wanted.IsActive) ? null
-            : await suspensions.SetOwnAsync(
-                request.Caller, user.UserName!, Shared.Accounts.Party.Provider, !wanted.IsActive, request.Cancel);
-        return error is not null ? ScimReply.Of(error)
-            : (refusal ?? await WriteAsync(request, user, wanted)) is { } refused ? ScimReply.Of(refused)
-            : await GetAsync(request, id);
-    }
-
-    public async Task<ScimReply> RemoveAsync(ScimRequest request, long id) =>
-        await FindAsync(request, id) is not { } user ? ScimReply.NotFound("user")
-        : await users.RemoveAsync(request.Caller, user.UserName!, forGood: false, request.Cancel) is { } refusal
-            ? ScimReply.Of(refusal) : ScimReply.NoContent;
-
-    private async Task<Refusal?> WriteAsync(ScimRequest request, ScimUser user, ScimUser wanted)
-    {
-        var (caller, address, cancel) = (request.Caller, user.UserName!, request.Cancel);
-        var refusal = await names.SetAsync(caller, address, wanted.DisplayName ?? "", cancel);
-        if (refusal is null && (user.ExternalId, user.GivenName, user.FamilyName)
-            != (wanted.ExternalId, wanted.GivenName, wanted.FamilyName))
+        var error = user.TryChange(changes, isWhole, out var wanted);
+        if ((request.Fault ?? error) is { } fault)
         {
-            using var audit = new AuditScope(caller.Actor, "user.scim", request.Tenant, address, new(user.Id))
-                .Set("externalId", user.ExternalId, wanted.ExternalId)
-                .Set("givenName", user.GivenName, wanted.GivenName)
-                .Set("familyName", user.FamilyName, wanted.FamilyName);
-            await store.SaveAsync(request.Tenant, wanted, cancel);
+            return ScimReply.Of(fault);
         }
 
-        // The old address stays as an alias.
-        return refusal ?? (DomainName.FoldAddress(wanted.UserName!) == DomainName.FoldAddress(address) ? null
-            : (await renames.RenameUserAsync(caller, address, new(wanted.UserName!), cancel)).Refusal);
+        var (caller, name, cancel) = (request.Caller, wanted.UserName!, request.Cancel);
+        if (await lookup.FindUserAsync(caller, user.UserName!, cancel) is not { } account)
+        {
+            return ScimReply.Stale;
+        }
+
+        var renamed = DomainName.FoldAddress(name) == DomainName.FoldAddress(account.Address) ? null
+            : await FindAddressAsync(request, name);
+        if ((NameOperations.Check(account, wanted.DisplayName) ?? (renamed?.Value is { } address
+            ? await renames.CheckAsync(caller, account, name, address.Domain, cancel) : renamed?.Refusal)) is { } no)
+        {
+            return ScimReply.Of(no);
+        }
+
+        using var audit = AuditScope.Empty(caller.Actor);
+        var outcome = await writer.ChangeAsync(
+            account, (user, wanted), ScimUser.ActiveIn(changes), renamed?.Value, audit, cancel);
+        return ReplyTo(outcome, wanted);
     }
 
-    /// <returns>0 if the tenant has no such user.</returns>
-    private async Task<long> FindIdAsync(ScimRequest request, string address) =>
-        (await lookup.FindUserAsync(request.Caller, address, request.Cancel))?.Id.Value ?? 0;
+    private async Task DeactivateAsync(ScimRequest request, long id)
+    {
+        using var audit = AuditScope.Empty(request.Caller.Actor);
+        await writer.DeactivateAsync(request.Tenant, id, audit, request.Cancel);
+    }
 
+    private async Task<Outcome<HostedAddress>> FindAddressAsync(ScimRequest request, string address) =>
+        !MailAddressText.TrySplitNew(address, false, out var localPart, out var name, out var fault)
+            ? Refusal.Invalid("The address", fault)
+        : await lookup.FindDomainAsync(request.Caller, name, request.Cancel) is { } domain
+            ? new HostedAddress(domain, localPart) : Refusal.NotFound("domain", name);
+
+    /// <summary>An imported row number can meet one that a 0.7.0 node hands out. It then names nobody.</summary>
     private async Task<ScimUser?> FindAsync(ScimRequest request, long id) =>
-        (await store.ListUsersAsync(ScimSelection.ById(request.Tenant, id), 0, 1, request.Cancel)).Page
-            .FirstOrDefault();
+        await store.ListUsersAsync(ScimSelection.ById(request.Tenant, id), 0, 1, request.Cancel) is (1, [var user])
+            ? user : null;
 }

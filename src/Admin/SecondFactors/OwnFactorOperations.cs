@@ -107,16 +107,17 @@ internal sealed class OwnFactorOperations(
             return s_notPerson;
         }
 
+        var factors = await store.ListAsync(owner, cancellationToken);
         if (OneTimeCodes.Normalize(code).Length != OneTimeCodes.TotpDigits)
         {
+            var salt = factors.LastOrDefault(static row => !IsFactor(row))?.Handle ?? owner;
             using var audit = Audit(caller, "second-factor.recover");
             return await store.TryUseRecoveryCodeAsync(
-                owner, OneTimeCodes.HashRecoveryCode(owner, code), cancellationToken)
+                owner, OneTimeCodes.HashRecoveryCode(salt, code), cancellationToken)
                 ? null : Refusal.Invalid("The code", "This is neither a 6-digit code nor an unused recovery code.");
         }
 
-        if ((await store.ListAsync(owner, cancellationToken))
-            .FirstOrDefault(static row => row.Kind == FactorKind.AuthenticatorApp) is not { } app)
+        if (factors.FirstOrDefault(static row => row.Kind == FactorKind.AuthenticatorApp) is not { } app)
         {
             return s_wrongCode;
         }

@@ -94,7 +94,8 @@ internal sealed class SharedMailboxOperations(
                 return null;
             }
 
-            if (await SetSharedAsync(caller, user, isShared: true, cancellationToken) is { } refusal)
+            if ((caller.RequireOther(user) ?? await SetSharedAsync(caller, user, isShared: true, cancellationToken))
+                is { } refusal)
             {
                 return refusal;
             }

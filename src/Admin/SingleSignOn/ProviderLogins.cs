@@ -1,7 +1,6 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
-using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores.SingleSignOn;
 
@@ -26,10 +25,13 @@ internal sealed class ProviderLogins(
         RefusalKind.Unavailable, "The login provider is unavailable",
         "Try again in a few minutes. Your administrator can test the provider in this console.");
 
-    public static string PathOf(long owner) => FormattableString.Invariant($"{CallbackPath}/{owner}");
+    /// <summary>Returns the path of the login's redirect URI, below the console.</summary>
+    public static string PathOf(PendingLogin login) =>
+        CallbackPath + login.Request.RedirectUri[login.Request.RedirectUri.LastIndexOf('/')..];
 
-    public static string RedirectUriOf(string origin, TenantId? tenant) =>
-        $"{origin}/console{PathOf(tenant?.Value ?? 0)}";
+    /// <param name="id">The tenant's permanent id, or 0 for the host.</param>
+    public static string RedirectUriOf(string origin, long id) =>
+        $"{origin}/console{CallbackPath}/{IdentityRules.Text(id)}";
 
     public static Refusal Failed(string? why) =>
         new(RefusalKind.Forbidden, "Single sign-on failed", $"You were not logged in, because {why}.");
@@ -46,7 +48,8 @@ internal sealed class ProviderLogins(
 
         try
         {
-            var request = CodeRequest.New(RedirectUriOf(origin, provider.Tenant));
+            var request = CodeRequest.New(
+                RedirectUriOf(origin, await subjects.FindCallbackIdAsync(provider.Tenant, cancellationToken)));
             var pending = new PendingLogin(provider.Tenant?.Value ?? 0, provider.Issuer, name, request);
             return new Departure(await client.BeginAsync(request, name), pending);
         }

@@ -25,14 +25,14 @@ internal sealed class ProviderOperations(
         Caller caller, string? tenant, CancellationToken cancellationToken)
     {
         var found = caller.Require(Permission.ReadAccess) ?? await ReadAsync(caller, tenant, cancellationToken);
-        return found.IsRefused ? found.Refusal : View(found.Value);
+        return found.IsRefused ? found.Refusal : await ViewAsync(found.Value);
     }
 
     /// <summary>Returns the redirect URI, which the provider wants to know before it issues a client id.</summary>
     public async Task<string?> FindRedirectUriAsync(
         Caller caller, string? tenant, CancellationToken cancellationToken) =>
         (await lookup.FindScopeAsync(caller, tenant, cancellationToken)).Value is { } scope
-            ? RedirectUriOf(scope.Id) : null;
+            ? await RedirectUriOfAsync(scope.Id) : null;
 
     public async Task<Outcome<ProviderView>> SetAsync(
         Caller caller, string? tenant, ProviderRequest request, CancellationToken cancellationToken)
@@ -54,7 +54,7 @@ internal sealed class ProviderOperations(
 
         if (wanted == before)
         {
-            return View(wanted);
+            return await ViewAsync(wanted);
         }
 
         caller.Warn(before is not null && before.SubjectPrefix != wanted.SubjectPrefix
@@ -66,7 +66,7 @@ internal sealed class ProviderOperations(
         using var audit = Audit(caller, before, wanted);
         var change = await store.SetAsync(wanted, cancellationToken);
         await use.RefreshAsync();
-        return Refusal.From(change, "tenant", name ?? "") is { } gone ? gone : View(wanted);
+        return Refusal.From(change, "tenant", name ?? "") is { } gone ? gone : await ViewAsync(wanted);
     }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string? tenant, CancellationToken cancellationToken)
@@ -91,7 +91,7 @@ internal sealed class ProviderOperations(
         var found = caller.Require(Permission.ChangeTenant) ?? await ReadAsync(caller, tenant, cancellationToken);
         return found.IsRefused ? found.Refusal
             : await clients.FindAsync(found.Value.Tenant, cancellationToken) is not { } client ? s_none
-            : await ProviderTester.RunAsync(client.WithoutCache(), RedirectUriOf(found.Value.Tenant));
+            : await ProviderTester.RunAsync(client.WithoutCache(), await RedirectUriOfAsync(found.Value.Tenant));
     }
 
     /// <summary>Lets the next login link the user, and the administrator of that name, to another person.</summary>
@@ -156,13 +156,13 @@ internal sealed class ProviderOperations(
             : await store.FindAsync(scope.Value.Id, cancellationToken) is { } provider ? provider : s_none;
     }
 
-    private string? RedirectUriOf(TenantId? tenant) =>
-        endpoints.WebOrigin is { } origin ? ProviderLogins.RedirectUriOf(origin, tenant) : null;
+    private async Task<string?> RedirectUriOfAsync(TenantId? tenant) => endpoints.WebOrigin is not { } origin ? null
+        : ProviderLogins.RedirectUriOf(origin, await subjects.FindCallbackIdAsync(tenant, CancellationToken.None));
 
-    private ProviderView View(LoginProvider provider) => new(
+    private async Task<ProviderView> ViewAsync(LoginProvider provider) => new(
         provider.TenantName, provider.Issuer, provider.ClientId, provider.ClientSecret is not null, provider.Audience,
         provider.MailClientId, provider.MailScope, provider.AddressClaim, provider.SubjectClaim, provider.IsRequired,
-        RedirectUriOf(provider.Tenant),
+        await RedirectUriOfAsync(provider.Tenant),
         provider.Tenant is null || endpoints.WebOrigin is null ? null : endpoints.WebOrigin + ScimServer.Prefix,
         provider.OtherIssuers.ToArray(), provider.OtherAudiences.ToArray(), provider.AllowedClients.ToArray(),
         provider.AccessSubjectClaim, provider.AlwaysIntrospects, provider.TrustsUnverified);

@@ -120,6 +120,7 @@ internal static class TenantCommand
                 ["Users", string.Create(CultureInfo.InvariantCulture, $"{users} of {Users(tenant)}")],
                 ["DMARC", tenant.Dmarc],
                 ["Search index", tenant.SearchIndex ? "on" : "off"],
+                ["Id", tenant.Id ?? "-"],
                 ["Domains", tenant.Domains.ToString(CultureInfo.InvariantCulture)],
                 .. domains.Select(row => new[] { "", row.Name }),
             ], "");

@@ -13,6 +13,9 @@ public sealed record TenantView(
     [property: Description(TenantView.DmarcDescription)] string Dmarc = "junk",
     [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true)
 {
+    [Description("The permanent id. It survives renames, exports and restores")]
+    public string? Id { get; init; }
+
     [Description("Whether its users and administrators need a second factor, and mail clients an app password")]
     public bool RequiresSecondFactor { get; init; }
 

@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Admin.Tenants;
@@ -57,7 +58,7 @@ internal sealed class TenantOperations(
         Record(audit, null, terms.Value).NewTenant = tenant.Name;
         var change = await tenants.AddAsync(tenant.Name, terms.Value, cancellationToken);
         return Refusal.From(change, "tenant", tenant.Name) is { } failure
-            ? failure : View(new TenantState(default, tenant.Name, terms.Value, 0));
+            ? failure : await FindAsync(caller, tenant.Name, cancellationToken);
     }
 
     public async Task<Refusal?> ChangeAsync(
@@ -105,7 +106,7 @@ internal sealed class TenantOperations(
 
         var preview = await references.PreviewTenantAsync(caller, name, cancellationToken);
         using var audit = caller.Audit("tenant.remove", found.Id, found.Name);
-        Record(audit, found.Terms, null);
+        Record(audit, found.Terms, null).RemovedId = found.PermanentId;
         var change = await tenants.RemoveAsync(name, cancellationToken);
         preview.WarnIfDone(caller, change);
         if (change != DirectoryChange.Conflict)
@@ -165,6 +166,7 @@ internal sealed class TenantOperations(
         row.Name, row.Terms.IsSuspended, row.Domains, row.Terms.TotalOctets, row.Terms.UsersMax,
         TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex)
     {
+        Id = IdentityRules.Text(row.PermanentId),
         RequiresSecondFactor = row.RequiresSecondFactor,
     };
 

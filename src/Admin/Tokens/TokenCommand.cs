@@ -69,8 +69,8 @@ internal static class TokenCommand
                 ["Name", "Role", "Tenant", "Scope", "Expires", "Last used", "Created by"],
                 [.. rows.Select(row => new[]
                 {
-                    row.Name, row.Role, row.Tenant ?? "-", row.Scope, Write(row.Expires), Write(row.LastUsed),
-                    row.CreatedBy,
+                    row.Name, row.Role, row.Tenant ?? "-", row.Scope, row.Stopped ? "stopped" : Write(row.Expires),
+                    Write(row.LastUsed), row.CreatedBy,
                 })],
                 "There are no tokens. Create one with \"mailcluster token add NAME\".", "Created by", "Role"));
         });

@@ -16,6 +16,9 @@ internal sealed record TokenView(
     DateTimeOffset? Expires,
     [property: Description("The last use, accurate to the hour, or null if never used")] DateTimeOffset? LastUsed)
 {
+    [Description("The token is refused, because the administrator who made it was locked")]
+    public bool Stopped { get; init; }
+
     [Description("Only in the response to addToken. It cannot be read again")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Token { get; init; }

@@ -51,7 +51,7 @@ internal sealed class TokenOperations(
 
         var row = new TokenRow(
             wanted.Name, tenant.Id, (int)role, !IsScope(wanted, "read"), time.GetUtcNow(), caller.Name,
-            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name, IsForScim = isForScim };
+            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name, IsForScim = isForScim, Maker = caller.Maker };
         var (token, view) = (BearerTokens.Make(isForScim), View(row));
         using var audit = caller.Audit("token.add", tenant.Id, row.Name).Set("role", null, view.Role)
             .Set("scope", null, view.Scope).Set("expires", null, view.Expires);
@@ -81,7 +81,7 @@ internal sealed class TokenOperations(
 
     private static TokenView View(TokenRow row) => new(
         row.Name, ((Role)row.Role).Name(), row.TenantName, row.IsForScim ? "scim" : row.CanWrite ? "write" : "read",
-        row.Created, row.CreatedBy, row.Expires, row.LastUsed);
+        row.Created, row.CreatedBy, row.Expires, row.LastUsed) { Stopped = row.IsStopped };
 
     private Refusal? Check(Caller caller, NewToken wanted) =>
         !IsScope(wanted, "read") && !IsScope(wanted, "write") && !IsScope(wanted, "scim")

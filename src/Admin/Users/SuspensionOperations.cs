@@ -50,6 +50,11 @@ internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionSto
         Caller caller, string address, Party? party, bool isSuspended, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
         {
+            if (isSuspended && caller.RequireOther(user) is { } own)
+            {
+                return own;
+            }
+
             Party Apply(Party old) =>
                 party is { } one ? Suspensions.Set(old, one, isSuspended) : Suspensions.Resume(old, caller.Party);
 

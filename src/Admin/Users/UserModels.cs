@@ -12,6 +12,9 @@ public sealed record UserView(
     string? ForeignScheme = null,
     int AppPasswords = 0)
 {
+    [Description("The permanent id. It survives renames, exports and restores, and is unique in the tenant")]
+    public string? Id { get; init; }
+
     [Description("True if the user comes from the tenant's LDAP directory, which checks the password")]
     public bool FromDirectory { get; init; }
 

@@ -152,10 +152,17 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
+        var user = await lookup.FindUserAsync(caller, address, cancellationToken);
+        if (caller.RequireOther(user) is { } own)
+        {
+            return own;
+        }
+
         var preview = caller.OnWarning is null ? null
             : await references.PreviewUserAsync(caller, address, cancellationToken);
         using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
             .Set("address", address, null);
+        audit.RemovedId = user?.PermanentId;
         audit.SetAffected(caller, preview?.Value?.References);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
         preview?.WarnIfDone(caller, change);
@@ -192,6 +199,7 @@ internal sealed class UserOperations(
         row.ForeignHash is { } hash ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value.Scheme : null,
         row.AppPasswords.Length)
     {
+        Id = IdentityRules.Text(row.PermanentId),
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
         Contained = row.IsContained,

@@ -92,8 +92,10 @@ internal sealed class ClusterSettings(
             {
                 known[wanted.Id] = present;
             }
-            else if (present == last)
+            else if (present == last || (last is null && wanted.Key == DeclaredColumn.PermanentIdName))
             {
+                // A tenant that was added before the import has drawn an id, which is no change by anybody.
+                known[wanted.Id] = present;
                 changes.Add(wanted);
             }
             else if (wanted.Digest != last)

@@ -2,6 +2,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.SingleSignOn;
 
@@ -14,6 +15,12 @@ namespace MailCluster.Intake.SingleSignOn;
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class SubjectLinks(SubjectStore store, AccountDirectory directory, AdministratorStore administrators)
 {
+    public const string VoidToken = "the token is older than the user's last containment or deactivation";
+
+    /// <summary>Checks an access token. An ID token needs no check, because its nonce shows that it is new.</summary>
+    public static bool IsVoid(AccountRecord user, TokenHolder holder) =>
+        IdentityRules.IsVoid(user.VoidBefore, holder.Issued, holder.Expires);
+
     /// <summary>Returns a login, or a clause that says why there is none.</summary>
     /// <param name="isConsole">An administrator comes before the user of the same name, as with a password.</param>
     public async Task<(LinkedLogin? Login, string? Refusal)> FindAsync(
@@ -21,13 +28,15 @@ internal sealed class SubjectLinks(SubjectStore store, AccountDirectory director
     {
         var linked = await store.FindAsync(provider.Tenant, holder.Subject, CancellationToken.None);
         var user = linked.FirstOrDefault(static login => login.Domain is not null);
-        var administrator = linked.FirstOrDefault(static login => login.Domain is null);
-        if ((isConsole ? administrator : user) is { } known)
+        var administrator = linked.FirstOrDefault(static login => login.Domain is null) is { } staff
+            && (isConsole || user is null) ? await administrators.FindAsync(staff.Id, CancellationToken.None) : null;
+        var unlocked = administrator is { IsLocked: false } ? LinkedLogin.Of(administrator) : null;
+        if ((isConsole ? unlocked : user) is { } known)
         {
             return (known, null);
         }
 
-        if (((user ?? administrator)?.Name ?? holder.Address) is not { } name)
+        if ((user?.Name ?? administrator?.User ?? unlocked?.Name ?? holder.Address) is not { } name)
         {
             return (null, holder.AddressProblem
                 ?? $"the token has no {AddressClaimOf(provider)}, which the first login needs");
@@ -40,17 +49,19 @@ internal sealed class SubjectLinks(SubjectStore store, AccountDirectory director
 
         // The provider itself must name the administrator. Otherwise renaming a user would confer the role.
         if (isConsole && name.Equals(holder.Address, StringComparison.OrdinalIgnoreCase)
-            && await administrators.FindAsync(name, CancellationToken.None) is { } row && row.Tenant == provider.Tenant)
+            && await administrators.FindAsync(name, CancellationToken.None) is { IsLocked: false } row
+            && row.Tenant == provider.Tenant && name.Equals(row.User ?? name, StringComparison.OrdinalIgnoreCase))
         {
             var result = await LinkAsync(provider, LinkedLogin.Of(row), holder.Subject, row.Role);
             return result.Login is null && user is not null ? (user, null) : result;
         }
 
         return user is not null ? (user, null)
-            : await directory.FindLoginAsync(name, CancellationToken.None) is { } account
-                && account.Tenant == provider.Tenant && account is { Suspended: false, HasNoLogin: false }
-                ? await LinkAsync(provider, LinkedLogin.Of(account), holder.Subject, AuditActor.UserRole)
-            : (null, $"{name} has no login here, or is suspended");
+            : await directory.FindLoginAsync(name, CancellationToken.None)
+                is not { Suspended: false, HasNoLogin: false } account || account.Tenant != provider.Tenant
+                ? (null, $"{name} has no login here, or is suspended")
+            : !isConsole && IsVoid(account, holder) ? (null, VoidToken)
+            : await LinkAsync(provider, LinkedLogin.Of(account), holder.Subject, AuditActor.UserRole);
     }
 
     /// <summary>Returns the tenant that has the domain of an address, or null.</summary>
@@ -67,7 +78,12 @@ internal sealed class SubjectLinks(SubjectStore store, AccountDirectory director
         using var audit = new AuditScope(
             new(login.Name, role, ""), "sso.link", provider.Tenant, login.Name,
             role == AuditActor.UserRole ? new AccountId(login.Id) : null).Set("subject", null, subject);
-        return await store.LinkAsync(provider, login, subject, CancellationToken.None) == DirectoryChange.Done
-            ? (login, null) : (null, $"{login.Name} is linked to another person at the provider");
+        return await store.LinkAsync(provider, login, subject, CancellationToken.None) switch
+        {
+            DirectoryChange.Done => (login, null),
+            DirectoryChange.AlreadyExists => (null, "the provider names a removed or suspended user. If "
+                + $"{login.Name} is the same person, an administrator can run \"user forget\""),
+            _ => (null, $"{login.Name} is linked to another person at the provider"),
+        };
     }
 }

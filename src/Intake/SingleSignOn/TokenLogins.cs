@@ -98,10 +98,19 @@ internal sealed class TokenLogins(
             account = account?.Id.Value == login.Id ? account : null;
         }
 
-        return account is { Suspended: false, HasNoLogin: false } && account.Tenant == provider.Tenant
-            ? new SaslAnswer.Account(
-                PasswordVerifier.Identity(account) with { Password = null, ProviderSubject = holder.Subject })
-            : Refuse("the user is suspended, or has no login");
+        if (account is not { Suspended: false, HasNoLogin: false } || account.Tenant != provider.Tenant)
+        {
+            return Refuse("the user is suspended, or has no login");
+        }
+
+        // The user's own devices have void tokens too, and must not cause a lockout.
+        return SubjectLinks.IsVoid(account, holder) ? Refuse(SubjectLinks.VoidToken) with { IsExpired = true }
+            : new SaslAnswer.Account(PasswordVerifier.Identity(account) with
+            {
+                Password = null,
+                ProviderSubject = holder.Subject,
+                VoidBefore = account.VoidBefore?.ToUnixTimeMilliseconds() ?? 0,
+            });
     }
 
     private async ValueTask<ProviderAnswer> VerifyAsync(ProviderClient client, string token, Claims? claims)

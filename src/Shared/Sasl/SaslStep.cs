@@ -111,6 +111,9 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>After a login with a token, the user's id at the login provider.</summary>
     internal string? ProviderSubject { get; init; }
 
+    /// <summary>The person's void time at a login by token, in Unix milliseconds. A later one ends the login.</summary>
+    internal long VoidBefore { get; init; }
+
     /// <summary>The other mailbox that the login opens, or null. All other members describe the person.</summary>
     internal Delegation? Delegation { get; init; }
 

@@ -34,6 +34,7 @@ internal sealed record ScimChange(ScimVerb Verb, string Path, JsonElement Value)
     public static List<ScimChange> OfResource(JsonElement body) => [.. Expand(ScimVerb.Replace, "", body)];
 
     /// <summary>Reads the body of PATCH (RFC 7644 §3.5.2). Entra capitalizes "op", and Okta sends no path.</summary>
+    /// <param name="changes">After an error it has the valid operations, which may include a deactivation.</param>
     public static ScimError? TryReadPatch(JsonElement body, out List<ScimChange> changes)
     {
         changes = [];
@@ -42,29 +43,30 @@ internal sealed record ScimChange(ScimVerb Verb, string Path, JsonElement Value)
             return ScimError.Syntax("The request has no list \"Operations\".");
         }
 
+        ScimError? first = null;
         foreach (var operation in operations.EnumerateArray())
         {
             var (path, value) = (PlainPath(TextOf(Member(operation, "path")) ?? ""), Member(operation, "value"));
             if (VerbOf(TextOf(Member(operation, "op"))) is not { } verb)
             {
-                return ScimError.Syntax("Each operation needs \"op\": add, replace or remove.");
+                first ??= ScimError.Syntax("Each operation needs \"op\": add, replace or remove.");
             }
-
-            if (path.Length == 0 && verb == ScimVerb.Remove)
+            else if (path.Length == 0 && verb == ScimVerb.Remove)
             {
-                return new(400, "noTarget", "The operation \"remove\" needs a path.");
+                first ??= new(400, "noTarget", "The operation \"remove\" needs a path.");
             }
-
-            if (verb != ScimVerb.Remove && (path.Length == 0
+            else if (verb != ScimVerb.Remove && (path.Length == 0
                 ? value.ValueKind != JsonValueKind.Object : value.ValueKind == JsonValueKind.Undefined))
             {
-                return ScimError.Value("The operation needs a value. Without a path, it must be an object.");
+                first ??= ScimError.Value("The operation needs a value. Without a path, it must be an object.");
             }
-
-            changes.AddRange(Expand(verb, path, value));
+            else
+            {
+                changes.AddRange(Expand(verb, path, value));
+            }
         }
 
-        return null;
+        return first;
     }
 
     /// <summary>Returns a member of an object in any letter case, or an undefined value.</summary>

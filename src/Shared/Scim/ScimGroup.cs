@@ -9,7 +9,10 @@ internal sealed record ScimGroup(long Id, string? DisplayName, string? ExternalI
 {
     private const string MembersPath = "members";
 
-    /// <summary>The ids of the members.</summary>
+    /// <summary>The id in this store. <see cref="Id"/> is the permanent one.</summary>
+    public long Row { get; init; }
+
+    /// <summary>The permanent ids of the members.</summary>
     public ImmutableSortedSet<long> Members { get; init; } = [];
 
     /// <summary>Applies all changes or none. Adding a member again, or removing a non-member, has no effect.</summary>

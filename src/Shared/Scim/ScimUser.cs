@@ -3,9 +3,18 @@ using MailCluster.Shared.Tokens;
 namespace MailCluster.Shared.Scim;
 
 /// <summary>The attributes of a user that are stored (RFC 7643 §4.1). All others are ignored.</summary>
+/// <param name="Id">The permanent id.</param>
 /// <param name="UserName">The user's address.</param>
 internal sealed record ScimUser(long Id, string? UserName, bool IsActive)
 {
+    public AccountId Account { get; init; }
+
+    /// <summary>Some party has suspended the user. <see cref="IsActive"/> is only the provider's value.</summary>
+    public bool IsSuspended { get; init; }
+
+    /// <summary>The provider has deleted the person, so a search for the name means somebody else.</summary>
+    public bool IsNameReleased { get; init; }
+
     public string? ExternalId { get; init; }
 
     public string? DisplayName { get; init; }
@@ -16,8 +25,32 @@ internal sealed record ScimUser(long Id, string? UserName, bool IsActive)
 
     private string? WholeName => $"{GivenName} {FamilyName}".Trim() is { Length: > 0 } name ? name : null;
 
+    /// <summary>Returns the last valid value that the changes give "active", or null.</summary>
+    public static bool? ActiveIn(IEnumerable<ScimChange> changes) => changes
+        .Where(static change => change is { Path: "active", Clears: false })
+        .Select(static change => JsonText.FlagOf(change.Scalar)).LastOrDefault(static flag => flag is not null);
+
+    /// <summary>
+    /// Applies PUT or PATCH to a stored user. A leaver keeps the external id, because a provider that sends another one
+    /// has taken the leaver for a newcomer of the same name.
+    /// </summary>
+    public ScimError? TryChange(IEnumerable<ScimChange> changes, bool isWhole, out ScimUser changed)
+    {
+        var start = isWhole ? this with { ExternalId = null, DisplayName = null, GivenName = null, FamilyName = null }
+            : this;
+        var error = start.TryApply(changes, out changed);
+        changed = changed with
+        {
+            ExternalId = changed.ExternalId ?? (IsSuspended || !changed.IsActive ? ExternalId : null),
+            IsNameReleased = changed.IsNameReleased && (IsActive || !changed.IsActive),
+        };
+        return error ?? (!IsSuspended || ExternalId is null || changed.ExternalId == ExternalId ? null : new(
+            409, "uniqueness",
+            $"{UserName} is a suspended user with another externalId. For a new person, rename or remove that user. "
+            + "For the same person, run \"sso unlink\"."));
+    }
+
     /// <summary>The display name follows the other names unless it was chosen.</summary>
-    /// <param name="changed">After an error it has the valid changes, so that a leaver can still be suspended.</param>
     /// <returns>The first error, or null.</returns>
     public ScimError? TryApply(IEnumerable<ScimChange> changes, out ScimUser changed)
     {
@@ -31,7 +64,8 @@ internal sealed record ScimUser(long Id, string? UserName, bool IsActive)
             {
                 "active" => (changed with { IsActive = flag ?? false },
                     flag is null ? ScimError.Value("The value of active must be true or false.") : null),
-                "username" => (changed with { UserName = IsDeletedName(text) ? UserName : text }, fault),
+                "username" when IsDeletedName(text) => (changed with { IsNameReleased = true }, fault),
+                "username" => (changed with { UserName = text, IsNameReleased = false }, fault),
                 "externalid" => (changed with { ExternalId = text }, fault),
                 "displayname" => (changed with { DisplayName = text }, fault),
                 "name.formatted" => (changed, fault),

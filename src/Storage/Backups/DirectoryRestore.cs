@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
@@ -110,11 +111,12 @@ internal sealed class DirectoryRestore(
     /// <summary>
     /// Returns the saved account under its present address, or null if it is gone or cannot be known.
     /// </summary>
-    public async ValueTask<AccountRecord?> FindSameAsync(SavedUser user, CancellationToken cancellationToken) =>
-        isSameStore
-            ? await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(user.Id)), cancellationToken)
-                .ConfigureAwait(false)
-            : null;
+    public ValueTask<AccountRecord?> FindSameAsync(SavedUser user, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+                (isSameStore ? await session.FindAccountAsync(new AccountId(user.Id)).ConfigureAwait(false) : null)
+                ?? await FindPersonAsync(session, user).ConfigureAwait(false),
+            cancellationToken);
 
     /// <summary>Adds the domain, and its tenant, if it is missing.</summary>
     public Task<Placed<DomainRecord>> PlaceAsync(SavedDomain domain, CancellationToken cancellationToken)
@@ -334,12 +336,23 @@ internal sealed class DirectoryRestore(
 
     /// <summary>
     /// True if the account that has the saved user's address may be another person's. It gets the saved mail only if
-    /// the operator names the mailbox. The ids in a backup of another store mean nothing here.
+    /// the operator names the mailbox. In another store, only the provider's ids can show that.
     /// </summary>
     private async ValueTask<bool> IsSuccessorAsync(ISqlSession session, SavedUser saved, long account) =>
-        isSameStore && start.Mailbox is null && account != saved.Id
-        && await session.NumberAsync("SELECT id FROM account WHERE id = $1 AND restored_from = $2", account, saved.Id)
-            .ConfigureAwait(false) is null;
+        start.Mailbox is null && (isSameStore
+            ? account != saved.Id && await session.NumberAsync(
+                "SELECT id FROM account WHERE id = $1 AND restored_from = $2", account, saved.Id)
+                .ConfigureAwait(false) is null
+            : await SavedIds.IsNamesakeAsync(session, account, OwnRowOf(saved)).ConfigureAwait(false));
+
+    private static SavedRow? OwnRowOf(SavedUser user) => user.Settings.GetValueOrDefault("account")?.FirstOrDefault();
+
+    /// <summary>Finds a user by the permanent id. A row number from another store proves nothing.</summary>
+    private async ValueTask<AccountRecord?> FindPersonAsync(ISqlSession session, SavedUser user) =>
+        SavedIds.Of(OwnRowOf(user)) is { } id && (isSameStore || id >= IdentityRules.RandomIdMin)
+        && await FindTenantAsync(session).ConfigureAwait(false) is { } tenant
+        && await IdentitySql.FindAccountAsync(session, tenant, id).ConfigureAwait(false) is { } account
+            ? await session.FindAccountAsync(new AccountId(account)).ConfigureAwait(false) : null;
 
     private async ValueTask<Placed<RestoredUser>> PlaceAsync(
         ISqlSession session, SavedUser user, DomainRecord domain, bool isNewDomain)

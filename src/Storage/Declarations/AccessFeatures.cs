@@ -26,12 +26,27 @@ internal static class AccessFeatures
             Conversion = Conversions.Passwords,
         },
         new(
+            "identity",
+            OwnRow(OwnerKind.Tenant, Authority.Host, PermanentId()),
+            OwnRow(OwnerKind.User, Authority.Tenant, PermanentId(), Time("void_before").OrNull()))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
+        new(
+            "former users",
+            OfTenant("former_user").Copied(
+                Authority.Tenant, Number("person", 1, long.MaxValue).Key(), Text("address"),
+                Text("provider_subject").OrNull(), Text("external_id").OrNull(), Text("directory_key", 4096).OrNull(),
+                Time("void_before").OrNull(), Number("removed", 0, 1L << 42).Usage(), Flag("was_deactivated").Or(0))
+                with { RowsMax = 100_000 }),
+        new(
             "administrators",
             OfTenant("administrator").Copied(
                 Authority.Trusted,
                 [
                     Generated("id", AdministratorStore.NewId), Text("folded").Key(), Text("name"), TenantRole(),
                     .. ScramKeys(), Time("created"), Text("provider_subject").OrNull(),
+                    PermanentId(), Number("person", -long.MaxValue, long.MaxValue).OrNull(),
                 ]) with
             {
                 RowsMax = AdministratorStore.PerTenantMax,
@@ -46,7 +61,7 @@ internal static class AccessFeatures
             OfTenant("api_token").Copied(
                 Authority.Trusted, Text("folded").Key(), Text("name"), Bytes("digest", 32, 32).Secret(), TenantRole(),
                 Flag("can_write"), Flag("is_for_scim").Or(0), Time("created"), Text("created_by"),
-                Time("expires").OrNull(),
+                Time("expires").OrNull(), Text("maker").OrNull(),
                 Time("last_used").OrNull().Usage()) with { RowsMax = TokenStore.PerTenantMax }),
         new(
             "second factors",
@@ -54,7 +69,6 @@ internal static class AccessFeatures
             {
                 IsIndivisible = true,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
-                IsOfServer = static row => WhyFactorCannotMove(row) is not null,
                 AfterCopy = "UPDATE account SET has_second_factor = 1, credential_version = credential_version + 1 "
                     + "WHERE id = $1 AND EXISTS (SELECT 1 FROM second_factor WHERE owner = $1 AND kind <> 3)",
                 AfterRemoval = "UPDATE account SET has_second_factor = 0, credential_version = credential_version + 1 "
@@ -73,7 +87,6 @@ internal static class AccessFeatures
                 Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
                 RowsMax = 50 * AdministratorStore.PerTenantMax,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
-                IsOfServer = static row => WhyFactorCannotMove(row) is not null,
             })
         {
             Conversion = Conversions.SecondFactors,
@@ -99,7 +112,7 @@ internal static class AccessFeatures
             "SCIM attributes",
             OwnRow(
                 OwnerKind.User, Authority.Tenant, Text("external_id").OrNull(), Text("given_name").OrNull(),
-                Text("family_name").OrNull()))
+                Text("family_name").OrNull(), Flag("name_released").Or(0)))
         {
             Conversion = Conversions.Scim,
         },
@@ -168,11 +181,13 @@ internal static class AccessFeatures
         Text("id", 4096).Key().Secret(), Number("kind", 1, 3), Text("name"),
         Encrypted(SecretColumns.TotpSecret).OrNull(), Bytes("public_key").Secret().OrNull(), Number("flags"),
         Number("counter", 0, long.MaxValue).Usage(), Time("created"), Time("last_used").OrNull().Usage(),
+        Number("handle", long.MinValue, long.MaxValue).OrNull()
+            with { Implied = "CASE WHEN kind <> 1 THEN second_factor.owner END" },
         .. NotCopied("attempts", "it counts recent failures"),
     ];
 
-    /// <summary>The login's id is the salt of a recovery code and the user handle of a passkey.</summary>
+    /// <summary>An export of 0.7.0 lacks the salt of a recovery code and the user handle of a passkey.</summary>
     private static string? WhyFactorCannotMove(SavedRow row) =>
-        Enum.Parse<FactorKind>(row["kind"]) == FactorKind.AuthenticatorApp ? null
-        : "passkeys and recovery codes work only for the original account, so their owner must make new ones";
+        Enum.Parse<FactorKind>(row["kind"]) == FactorKind.AuthenticatorApp || row.ContainsKey("handle") ? null
+        : "passkeys and recovery codes in an export of version 0.7.0 cannot work, so their owner must make new ones";
 }

@@ -13,6 +13,8 @@ internal enum ColumnType
 /// <param name="Min">The lowest number, or the shortest length, that an import accepts.</param>
 internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, long Max)
 {
+    public const string PermanentIdName = "permanent_id";
+
     /// <summary>The column is nullable or has a default, so older exports and backups may lack it.</summary>
     public bool IsOptional { get; private init; }
 
@@ -61,6 +63,11 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     /// <summary>Drops what changes by mere use, which a move does not compare. Null drops the whole value.</summary>
     public Func<string, string?>? WithoutUsage { get; init; }
 
+    /// <summary>The expression that is read in place of NULL, and from a backup that lacks the column.</summary>
+    public string? Implied { get; init; }
+
+    public bool IsPermanentId => Name == PermanentIdName;
+
     public static DeclaredColumn Number(string name, long min = 0, long max = int.MaxValue) =>
         new(name, ColumnType.Number, min, max);
 
@@ -92,6 +99,10 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
 
     public static DeclaredColumn Generated(string name, Func<long> create) =>
         Number(name) with { Reason = "each copy gets a new value", NewValue = create };
+
+    /// <summary>Every row has one from its start, so a copy must replace it; see SavedIds.</summary>
+    public static DeclaredColumn PermanentId() =>
+        Number(PermanentIdName, 1, long.MaxValue).OrNull() with { Implied = "id" };
 
     /// <summary>The user who has set the row up in another user's mailbox.</summary>
     public static DeclaredColumn Person() =>

@@ -36,7 +36,7 @@ internal static class SharingFeatures
                 static row => row.ContainsKey("directory_key") ? Authority.Trusted : Authority.Tenant,
                 Generated("id", GroupSql.NewId), Text("folded").Key(), Text("name"),
                 Number("writers", 0, (long)GroupWriters.Members).Or(0), Text("directory_key", 4096).OrNull(),
-                Text("external_id").OrNull()) with
+                Text("external_id").OrNull(), PermanentId()) with
             {
                 RowsMax = GroupStore.PerTenantMax,
                 Import = ImportScope.Group,

@@ -29,10 +29,13 @@ internal sealed record ConversionRule(ReferenceKind Kind, string Name, string Co
     /// <summary>The statements that end the data of the accounts in the array $1.</summary>
     public string[] Ends { get; init; } = [];
 
+    /// <summary>The conversion warns of the data although it ends it.</summary>
+    public bool Warns { get; init; }
+
     public Func<KindChange, bool> Applies { get; init; } = static _ => true;
 
     public async ValueTask FindAsync(ISqlSession session, KindChange change, ReferenceReport report) => report.Add(
-        Kind with { Follows = Ends.Length > 0 },
+        Kind with { Follows = Ends.Length > 0 && !Warns },
         await session.ListAsync(
             $"SELECT {Name}, o.local_part || '@' || d.name FROM account o CROSS JOIN domain d "
             + string.Concat(Tables.Select(static table => $"CROSS JOIN {table} "))

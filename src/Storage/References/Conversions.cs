@@ -117,10 +117,28 @@ internal static class Conversions
         new("scim", "SCIM users", "The provider can still suspend or remove the account."), Address,
         "o.external_id IS NOT NULL");
 
-    public static readonly Conversion Administrators = Stays(
-        new(UserReferences.AdministratorKind, "Administrators", "They have their own passwords, and keep access."),
-        "x.name", "x.tenant = o.tenant AND x.folded = o.folded || '@' || d.folded", "administrator x");
+    public static readonly Conversion Administrators = new(
+        new(
+            new(UserReferences.AdministratorKind, "Administrators", UserReferences.AreLocked), "a.name", SamePerson,
+            "administrator a")
+        {
+            Applies = static change => change.ToShared,
+            Warns = true,
+            Ends =
+            [
+                IdentitySql.TieToAccounts,
+                "DELETE FROM invitation WHERE (tenant, maker) IN (SELECT a.tenant, a.name FROM account o "
+                    + $"CROSS JOIN administrator a WHERE o.id = ANY ($1) AND {SamePerson})",
+            ],
+        },
+        new(
+            new(UserReferences.AdministratorKind, "Administrators", "They can log in whenever this user can."),
+            "a.name", SamePerson, "administrator a")
+        {
+            Applies = static change => !change.ToShared,
+        });
 
+    private const string SamePerson = $"a.tenant = o.tenant AND o.id = {IdentitySql.UserOfAdministrator}";
     private const string Address = ShareSql.OwnerAddress;
     private const string Given = $"s.mailbox = o.id AND {ShareSql.Identifier} IS NOT NULL AND ";
     private const string Deleted = "They are deleted.";

@@ -57,6 +57,7 @@ internal static class TenantReferences
     /// <summary>Selects the rows that show that tenant $1 uses a feature. Columns count if they are set.</summary>
     private static string? ConditionOf(DeclaredTable table) => table switch
     {
+        { Columns: [{ IsPermanentId: true }] } => null,
         { Transfer: Transfer.Columns } => $"{table.Where} AND (" + string.Join(" OR ", table.Columns.Select(
             static column => column.Default is { } unset ? $"{column.Name} <> {unset}" : $"{column.Name} IS NOT NULL"))
             + ")",

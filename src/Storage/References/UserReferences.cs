@@ -11,6 +11,8 @@ internal static class UserReferences
 
     public const string AdministratorKind = "administrator";
 
+    public const string AreLocked = "They are locked with their user. Remove them, or use \"admin link\".";
+
     private static async ValueTask FindRepliesAsync(AddressScan scan, ReferenceReport report)
     {
         if (!scan.Change.IsMove && !scan.Change.KeepsAlias)
@@ -54,9 +56,16 @@ internal static class UserReferences
         var names = await scan.TextsAsync(
             "SELECT name FROM administrator WHERE tenant IN ($1, $2)", scan.Tenant, report.IsForHost ? 0L : scan.Tenant)
             .ConfigureAwait(false);
+        var users = scan.Change.Kind != ChangeKind.Remove ? [] : await scan.Session.ListAsync(
+            $"SELECT a.name, u.folded FROM administrator a {IdentitySql.JoinUser}"
+            + "WHERE a.tenant = $1 AND coalesce(u.domain, 0) = $2",
+            static row => (Name: row.Text(0), User: row.Text(1)), scan.Tenant, scan.Domain).ConfigureAwait(false);
+        var locked = users.Where(one => scan.Change.LocalParts?.ContainsKey(one.User) != false)
+            .Select(static one => one.Name).ToList();
+        report.Add(new(AdministratorKind, "Administrators", AreLocked), locked);
         var effect = scan.Change.IsMove
             ? "They do not move, and the new tenant cannot use these login names until you remove them."
             : "They keep these login names and their access.";
-        report.Add(new(AdministratorKind, "Administrators", effect), names.Where(scan.Affects));
+        report.Add(new(AdministratorKind, "Administrators", effect), names.Where(scan.Affects).Except(locked));
     }
 }

@@ -89,10 +89,12 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         _ = await session.RunAsync(
             "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END, "
             + "provider_subject = CASE WHEN tenant = $2 THEN provider_subject END, "
+            + "name_released = CASE WHEN tenant = $2 THEN name_released ELSE 0 END, "
             + "external_id = CASE WHEN tenant = $2 THEN external_id END, "
             + "is_master = CASE WHEN tenant = $2 THEN is_master ELSE 0 END, "
             + "directory_suspended = CASE WHEN tenant = $2 THEN directory_suspended ELSE 0 END WHERE id = ANY ($1)",
             ids, ofAccount).ConfigureAwait(false);
+        await IdentitySql.SeparateAsync(session, tenant, ids).ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE mailbox SET tenant = $2 WHERE id = ANY ($1)", ids, tenant.Value)
             .ConfigureAwait(false);
     }

@@ -85,7 +85,8 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain) =>
         SetAddressesAsync(session, user.Domain, domain.Id, [(user.Id.Value, user.LocalPart, localPart)]);
 
-    private async ValueTask<DirectoryChange> RenameUserAsync(
+    /// <summary>Renames a user inside a larger transaction. It writes nothing unless it returns Done.</summary>
+    internal async ValueTask<DirectoryChange> RenameUserAsync(
         ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
     {
         var result = await CheckAsync(session, user, localPart, domain).ConfigureAwait(false);
@@ -148,6 +149,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
             return result;
         }
 
+        _ = await session.RunAsync(IdentitySql.TieToDomain, id, domain.Tenant.Value).ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE domain SET name = $2, folded = $3 WHERE id = $1", id, name, folded)
             .ConfigureAwait(false);
         foreach (var removed in await ListRemovedAsync(session, domain).ConfigureAwait(false))

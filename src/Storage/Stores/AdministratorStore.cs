@@ -25,6 +25,20 @@ internal sealed record AdministratorRow(
 
     /// <inheritdoc cref="AccountRecord.ProviderSubject"/>
     public string? ProviderSubject { get; init; }
+
+    /// <summary>The permanent id of the user who is this administrator, or else the administrator's own.</summary>
+    public long PermanentId { get; init; }
+
+    /// <summary>The address of the user who is this administrator, or null.</summary>
+    public string? User { get; init; }
+
+    /// <summary>That user is suspended, contained, removed or now a shared mailbox.</summary>
+    public bool IsLocked { get; init; }
+
+    public bool CanLogIn => !IsTenantSuspended && !IsLocked;
+
+    /// <inheritdoc cref="AccountRecord.VoidBefore"/>
+    public DateTimeOffset? VoidBefore { get; init; }
 }
 
 /// <summary>Stores the people who log in to the console without a mailbox. Nothing is cached.</summary>
@@ -36,8 +50,11 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     private const string Rows =
         "SELECT a.id, a.name, a.tenant, a.role, a.salt, a.iterations, a.stored_key, a.server_key, a.created, t.name, "
         + "CAST(coalesce(t.is_suspended, a.tenant) AS bigint), coalesce(t.requires_second_factor, 0), "
-        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id), a.provider_subject "
-        + "FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant WHERE ";
+        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id), a.provider_subject, "
+        + "coalesce(u.permanent_id, u.id, abs(nullif(a.person, 0)), a.permanent_id, a.id), "
+        + "(SELECT u.local_part || '@' || d.name FROM domain d WHERE d.id = u.domain), "
+        + $"CASE WHEN {IdentitySql.IsLocked} THEN 1 ELSE 0 END, u.void_before "
+        + $"FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant {IdentitySql.JoinUser}WHERE ";
 
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
 
@@ -107,10 +124,31 @@ internal sealed class AdministratorStore(ISqlEngine engine)
             },
             cancellationToken);
 
+    /// <summary>Lists the administrators who are the same person as a user.</summary>
+    public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
+        AccountRecord user, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            Rows + "a.tenant = $1 AND u.id = $2", Read(session), user.Tenant.Value, user.Id.Value),
+        cancellationToken);
+
+    /// <param name="user">Null says that the administrator is none of the users.</param>
+    public Task<DirectoryChange> LinkAsync(long id, AccountRecord? user, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            DirectoryScope.OfLogin(-id), default(ChangeNotice),
+            async session =>
+            {
+                _ = await session.RunAsync(TokenStore.RemoveStopped, id).ConfigureAwait(false);
+                return await session.ChangeRowAsync(
+                    "UPDATE administrator SET person = $2 WHERE id = $1", id, user?.PermanentId ?? IdentitySql.Nobody)
+                    .ConfigureAwait(false);
+            },
+            cancellationToken);
+
     public Task<DirectoryChange> RemoveAsync(long id, CancellationToken cancellationToken) => engine.ChangeAsync(
         DirectoryScope.OfLogin(-id), default(ChangeNotice),
         async session =>
         {
+            _ = await session.RunAsync(TokenStore.RemoveStopped, id).ConfigureAwait(false);
             _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", -id).ConfigureAwait(false);
             _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", -id).ConfigureAwait(false);
             return await session.ChangeRowAsync("DELETE FROM administrator WHERE id = $1", id).ConfigureAwait(false);
@@ -130,5 +168,9 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         TenantRequiresSecondFactor = row.Number(11) != 0,
         HasSecondFactor = row.Number(12) != 0,
         ProviderSubject = row.TextOrNull(13),
+        PermanentId = row.Number(14),
+        User = row.TextOrNull(15),
+        IsLocked = row.Number(16) != 0,
+        VoidBefore = row.TimeOrNull(17),
     };
 }

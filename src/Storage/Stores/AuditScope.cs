@@ -25,6 +25,14 @@ internal sealed class AuditScope : AuditEntry, IDisposable
         s_current.Value = this;
     }
 
+    /// <summary>Starts a scope that writes only the entries which the transaction adds.</summary>
+    public static AuditScope Empty(AuditActor actor)
+    {
+        var scope = new AuditScope(actor, "", null, "", null);
+        scope._entries.Clear();
+        return scope;
+    }
+
     /// <summary>Makes a transaction write the pending entries. Without a scope, it is returned unchanged.</summary>
     public static Func<ISqlSession, ValueTask<T>> Join<T>(Func<ISqlSession, ValueTask<T>> write, TimeProvider time) =>
         s_current.Value is { _isOver: false } scope ? session => scope.RunAsync(session, write, time) : write;

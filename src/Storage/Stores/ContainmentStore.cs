@@ -8,7 +8,7 @@ using MailCluster.Storage.Secrets;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>Contains and releases stolen accounts, and finds their queued mail.</summary>
-internal sealed class ContainmentStore(ISqlEngine engine)
+internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
 {
     private const long ByTenant = 1;
     private const long ByHost = 2;
@@ -32,6 +32,9 @@ internal sealed class ContainmentStore(ISqlEngine engine)
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             async session =>
             {
+                _ = await session.RunAsync(
+                    "UPDATE account SET void_before = $3 WHERE id = $1 AND tenant = $2", user.Id.Value,
+                    user.Tenant.Value, time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
                     .ConfigureAwait(false);
                 var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
@@ -41,13 +44,16 @@ internal sealed class ContainmentStore(ISqlEngine engine)
             },
             cancellationToken);
 
+    /// <summary>Voids the tokens again, because the thief may have renewed one at the provider meanwhile.</summary>
     /// <returns>NotFound also if a tenant tries to release an account that the host has contained.</returns>
     public Task<DirectoryChange> ReleaseAsync(AccountRecord user, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             session => session.ChangeRowAsync(
-                "UPDATE account SET contained = 0 WHERE id = $1 AND tenant = $2 AND contained <= $3", user.Id.Value,
-                user.Tenant.Value, byHost ? ByHost : ByTenant),
+                "UPDATE account SET contained = 0, void_before = CASE WHEN contained = 0 THEN void_before ELSE $4 END "
+                + "WHERE id = $1 AND tenant = $2 AND contained <= $3",
+                user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant,
+                time.GetUtcNow().ToUnixTimeMilliseconds()),
             cancellationToken);
 
     /// <summary>Lists outbound mail that the user has sent, forwarded or set up, in the order of the ids.</summary>

@@ -144,6 +144,13 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 var current = await session.FindDomainAsync(domain.Name).ConfigureAwait(false);
                 var done = current?.Id == domain.Id && current.Tenant == tenant
                     ? await WriteAsync(session, domain, batch).ConfigureAwait(false) : [];
+                if (done is [{ Action: SyncAction.Suspend }, ..])
+                {
+                    _ = await IdentitySql.VoidLeaversAsync(
+                        session, [.. done.Select(static step => step.User!.Id)], time.GetUtcNow())
+                        .ConfigureAwait(false);
+                }
+
                 written(done);
                 return done;
             },

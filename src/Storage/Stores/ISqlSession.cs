@@ -96,6 +96,9 @@ internal static class SqlSessionExtensions
 
     public static string? TextOrNull(this ISqlRow row, int column) => row.IsNull(column) ? null : row.Text(column);
 
+    public static DateTimeOffset? TimeOrNull(this ISqlRow row, int column) =>
+        row.IsNull(column) ? null : row.Time(column);
+
     public static DateTimeOffset Time(this ISqlRow row, int column) =>
         DateTimeOffset.FromUnixTimeMilliseconds(row.Number(column));
 }

@@ -8,6 +8,9 @@ namespace MailCluster.Storage.Stores;
 /// <summary>The user or the administrator whom an invitation is for. Exactly one of them is set.</summary>
 internal sealed record Invitee(AccountRecord? User, AdministratorRow? Administrator = null)
 {
+    /// <summary>The tenant's administrator who gets the link. It ends if that person leaves.</summary>
+    public string? Maker { get; init; }
+
     public long LoginId => User?.Id.Value ?? -Administrator!.Id;
 
     public string Name => User?.Address ?? Administrator!.Name;
@@ -32,11 +35,12 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
                 new("owner", Array.ConvertAll(invitations, static one => one.Person.LoginId)),
                 new("hash", Array.ConvertAll(invitations, static one => one.Hash)),
                 new("tenant", Array.ConvertAll(invitations, static one => one.Person.Tenant?.Value ?? 0)),
+                new("maker", Array.ConvertAll(invitations, static one => one.Person.Maker)),
                 new("version", Array.ConvertAll(invitations, static one => one.Person.Version)),
                 new("expires", Array.ConvertAll(invitations, _ => expires.ToUnixTimeMilliseconds())),
             ],
             "ON CONFLICT (owner) DO UPDATE SET hash = excluded.hash, tenant = excluded.tenant, "
-            + "version = excluded.version, expires = excluded.expires").ConfigureAwait(false);
+            + "version = excluded.version, expires = excluded.expires, maker = excluded.maker").ConfigureAwait(false);
         return invitations.Length;
     }
 
@@ -87,7 +91,7 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
             ? new Invitee(await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false))
             : new Invitee(null, await AdministratorStore.FindAsync(session, -owner).ConfigureAwait(false));
         return person is { User: { Suspended: false, DirectoryKey: null } }
-            or { Administrator.IsTenantSuspended: false }
+            or { Administrator.CanLogIn: true }
             && (person.Tenant?.Value ?? 0) == tenant && person.Version == version ? person : null;
     }
 }

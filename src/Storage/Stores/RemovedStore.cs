@@ -137,7 +137,7 @@ internal sealed class RemovedStore(
             return true;
         }
 
-        return false;
+        return await new FormerUserStore(engine).SweepBatchAsync(now, cancellationToken).ConfigureAwait(false);
 
         ValueTask<long?> FindAsync(string sql) =>
             engine.ReadAsync(session => session.NumberAsync(sql, before), cancellationToken);

@@ -20,6 +20,9 @@ internal sealed record FactorRow(string Id, FactorKind Kind, string Name, DateTi
 
     public byte[]? PublicKey { get; init; }
 
+    /// <summary>The user handle of a passkey, or the salt of a recovery code. Null stands for the owner.</summary>
+    public long? Handle { get; init; }
+
     public bool IsBackupEligible { get; init; }
 
     /// <summary>The last accepted TOTP time step, or the passkey's signature counter.</summary>
@@ -32,12 +35,12 @@ internal sealed record FactorRow(string Id, FactorKind Kind, string Name, DateTi
 internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
 {
     private const string List =
-        "SELECT id, kind, name, created, secret, public_key, flags, counter, last_used FROM second_factor "
+        "SELECT id, kind, name, created, secret, public_key, flags, counter, last_used, handle FROM second_factor "
         + "WHERE owner = $1 ORDER BY kind, created, id";
 
     private const string Insert =
-        "INSERT INTO second_factor (owner, id, kind, name, created, secret, public_key, flags, counter) "
-        + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
+        "INSERT INTO second_factor (owner, id, kind, name, created, secret, public_key, flags, counter, handle) "
+        + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
 
     public ValueTask<ImmutableArray<FactorRow>> ListAsync(long owner, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.ListAsync(List, Read, owner), cancellationToken);
@@ -141,7 +144,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
         {
             _ = await session.RunAsync(
                 Insert, owner, row.Id, (long)row.Kind, row.Name, row.Created.ToUnixTimeMilliseconds(), row.Secret,
-                row.PublicKey, row.IsBackupEligible ? 1L : 0L, row.Counter).ConfigureAwait(false);
+                row.PublicKey, row.IsBackupEligible ? 1L : 0L, row.Counter, row.Handle).ConfigureAwait(false);
         }
 
         _ = await session.RunAsync(
@@ -157,6 +160,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
         IsBackupEligible = row.Number(6) != 0,
         Counter = row.Number(7),
         LastUsed = row.IsNull(8) ? null : row.Time(8),
+        Handle = row.NumberOrNull(9),
     };
 
     /// <summary>Runs a statement that uses a factor up. If it changes a row, the attempts start again at 0.</summary>

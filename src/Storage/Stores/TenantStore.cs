@@ -154,6 +154,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
         row.Number(7))
     {
         RequiresSecondFactor = row.Number(8) != 0,
+        PermanentId = row.Number(9),
     };
 
     private static UsageRow Usage(ISqlRow row) => new(

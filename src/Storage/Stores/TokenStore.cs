@@ -17,6 +17,12 @@ internal sealed record TokenRow(
     public string? TenantName { get; init; }
 
     public bool IsTenantSuspended { get; init; }
+
+    /// <summary>The administrator who has made the token, directly or through other tokens.</summary>
+    public string? Maker { get; init; }
+
+    /// <summary>That person is locked, or the token is older than the person's void time.</summary>
+    public bool IsStopped { get; init; }
 }
 
 /// <summary>Stores the hashes of API tokens. Nothing is cached, so a revocation holds on all nodes at once.</summary>
@@ -24,10 +30,21 @@ internal sealed class TokenStore(ISqlEngine engine)
 {
     public const int PerTenantMax = 1000;
 
+    /// <summary>Revokes the stopped tokens of administrator $1, which would work again without that link.</summary>
+    public const string RemoveStopped =
+        $"DELETE FROM api_token WHERE digest IN (SELECT k.digest FROM {WithMakers}WHERE a.id = $1 AND {IsStopped})";
+
+    /// <summary>A token of 0.7.0 names only its direct creator.</summary>
+    private const string WithMakers =
+        "api_token k LEFT JOIN administrator a ON a.tenant = k.tenant AND a.name = coalesce(k.maker, k.created_by) "
+        + $"AND a.created <= k.created {IdentitySql.JoinUser}";
+
+    private const string IsStopped = $"({IdentitySql.IsLocked} OR k.created < u.void_before)";
+
     private const string Rows =
         "SELECT k.name, k.tenant, k.role, k.can_write, k.created, k.created_by, k.expires, k.last_used, t.name, "
-        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint), k.is_for_scim "
-        + "FROM api_token k LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
+        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint), k.is_for_scim, a.name, "
+        + $"CASE WHEN {IsStopped} THEN 1 ELSE 0 END FROM {WithMakers}LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
 
     public ValueTask<TokenRow?> FindAsync(byte[] digest, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.FindAsync(Rows + "k.digest = $1", Read, digest), cancellationToken);
@@ -59,10 +76,11 @@ internal sealed class TokenStore(ISqlEngine engine)
                     .ConfigureAwait(false) >= PerTenantMax ? DirectoryChange.Conflict
                 : await session.RunAsync(
                     "INSERT INTO api_token (digest, tenant, name, folded, role, can_write, created, created_by, "
-                    + "expires, is_for_scim) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING",
+                    + "expires, is_for_scim, maker) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) "
+                    + "ON CONFLICT DO NOTHING",
                     digest, row.Tenant?.Value ?? 0, row.Name, Folded.Tenant(row.Name), row.Role, row.CanWrite ? 1L : 0L,
                     row.Created.ToUnixTimeMilliseconds(), row.CreatedBy, row.Expires?.ToUnixTimeMilliseconds(),
-                    row.IsForScim ? 1L : 0L).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
+                    row.IsForScim ? 1L : 0L, row.Maker).ConfigureAwait(false) == 0 ? DirectoryChange.AlreadyExists
                 : DirectoryChange.Done,
             cancellationToken);
 
@@ -87,5 +105,7 @@ internal sealed class TokenStore(ISqlEngine engine)
         TenantName = row.IsNull(8) ? null : row.Text(8),
         IsTenantSuspended = row.Number(9) != 0,
         IsForScim = row.Number(10) != 0,
+        Maker = row.TextOrNull(11),
+        IsStopped = row.Number(12) != 0,
     };
 }

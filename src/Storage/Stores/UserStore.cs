@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 
@@ -45,10 +46,12 @@ internal sealed class UserStore(ISqlEngine engine)
     public Task<DirectoryChange> SetNameAsync(AccountRecord user, string? name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
-            session => session.ChangeRowAsync(
-                "UPDATE account SET display_name = $3, folded_name = $4 WHERE id = $1 AND tenant = $2", user.Id.Value,
-                user.Tenant.Value, name, Folded.Person(name)),
-            cancellationToken);
+            session => SetNameAsync(session, user.Tenant, user.Id, name), cancellationToken);
+
+    public static ValueTask<DirectoryChange> SetNameAsync(
+        ISqlSession session, TenantId tenant, AccountId user, string? name) => session.ChangeRowAsync(
+        "UPDATE account SET display_name = $3, folded_name = $4 WHERE id = $1 AND tenant = $2", user.Value,
+        tenant.Value, name, Folded.Person(name));
 
     /// <summary>Ends the user's console sessions too, so that a new password needs the present one.</summary>
     public Task<DirectoryChange> RequireChangeAsync(AccountRecord user, CancellationToken cancellationToken) =>

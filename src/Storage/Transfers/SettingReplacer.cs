@@ -34,6 +34,7 @@ internal sealed class SettingReplacer(ISqlSession session, SettingsOwner owner, 
         var failure = table.Name == FileSettings.AliasTargets
             ? await ReplaceAliasAsync(copied, key, wanted).ConfigureAwait(false)
             : table.Transfer == Transfer.Rows ? await ReplaceRowsAsync(copied, old, wanted).ConfigureAwait(false)
+            : key == DeclaredColumn.PermanentIdName ? await ReplaceIdAsync(wanted).ConfigureAwait(false)
             : await ReplaceColumnsAsync(copied, old, wanted).ConfigureAwait(false);
         if (failure is null && (wanted.Count > 0 ? table.AfterCopy : table.AfterRemoval) is { } update)
         {
@@ -57,6 +58,10 @@ internal sealed class SettingReplacer(ISqlSession session, SettingsOwner owner, 
         return problem ?? (isNew && table.FindConflict is { } check
             ? await check(session, owner, row).ConfigureAwait(false) : null);
     }
+
+    private ValueTask<string?> ReplaceIdAsync(IReadOnlyList<SavedRow> wanted) =>
+        wanted is [var row] && SavedIds.Of(row) is { } id
+            ? SavedIds.TakeAsync(session, owner, id, options) : new("a permanent id cannot be removed");
 
     private async ValueTask<string?> ReplaceColumnsAsync(
         CopiedTable copied, IReadOnlyList<SavedRow> old, IReadOnlyList<SavedRow> wanted)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using static System.FormattableString;
@@ -68,7 +69,11 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
 
             if (owner.Kind == OwnerKind.Tenant && options.HasOtherDomains && copied.Table.Import != ImportScope.Group)
             {
-                Note("all settings except groups", "they would also affect the tenant's other domains");
+                if (rows is not [{ Count: 1 } only] || SavedIds.Of(only) is null)
+                {
+                    Note("all settings except groups", "they would also affect the tenant's other domains");
+                }
+
                 continue;
             }
 
@@ -80,6 +85,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
 
             foreach (var row in rows)
             {
+                await TakeIdAsync(copied, row).ConfigureAwait(false);
                 await FillAsync(copied, row).ConfigureAwait(false);
             }
         }
@@ -88,8 +94,8 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
     }
 
     private static bool Differs(DeclaredColumn column, SavedRow saved, SavedRow present) =>
-        column is { IsCounter: false, Encryption: null } && saved.TryGetValue(column.Name, out var value)
-        && present.GetValueOrDefault(column.Name) != value;
+        column is { IsCounter: false, Encryption: null, IsPermanentId: false }
+        && saved.TryGetValue(column.Name, out var value) && present.GetValueOrDefault(column.Name) != value;
 
     private void Note(string setting, string? problem) => _notes.Add(new(owner.Name, setting, problem));
 
@@ -188,7 +194,8 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
             {
                 values[column.Name] = create();
             }
-            else if (column.Reason is null && row.TryGetValue(column.Name, out var text))
+            else if (column.Reason is null && row.TryGetValue(column.Name, out var text) && !(column.IsPermanentId
+                && await SavedIds.IsTakenAsync(session, table.Name, owner.Id, row).ConfigureAwait(false)))
             {
                 values[column.Name] = column.IdOfName is { } query
                     ? await session.NumberAsync(query, owner.Id, text).ConfigureAwait(false)
@@ -205,10 +212,40 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
                 : null;
     }
 
+    /// <summary>The permanent id is the one value that is replaced, because a new owner has drawn one.</summary>
+    private async ValueTask TakeIdAsync(CopiedTable copied, SavedRow row)
+    {
+        if (copied.Columns is not [{ IsPermanentId: true }, ..] || SavedIds.Of(row) is not { } id
+            || copied.Table.AuthorityOf(row) > options.Authority
+            || id == await session.NumberAsync(
+                $"SELECT coalesce(permanent_id, id) FROM {copied.Table.Name} WHERE id = $1", owner.Id)
+                .ConfigureAwait(false))
+        {
+            return;
+        }
+
+        var isKept = await FindObstacleAsync(copied, row).ConfigureAwait(false) is not null
+            || (owner.Kind == OwnerKind.User
+                ? await SavedIds.IsNamesakeAsync(session, owner.Id, row).ConfigureAwait(false)
+                : await session.NumberAsync("SELECT tenant FROM login_provider WHERE tenant = $1", owner.Id)
+                    .ConfigureAwait(false) is not null);
+        var hasLeft = !isKept && await SavedIds.WasDeactivatedAsync(session, owner, id).ConfigureAwait(false);
+        if ((isKept ? Kept : await SavedIds.TakeAsync(session, owner, id, options).ConfigureAwait(false)) is { } why)
+        {
+            Note("permanent id", why);
+        }
+        else if (hasLeft && !options.IsDryRun)
+        {
+            _ = await SuspensionStore.SetAsync(session, owner.Id, Party.Provider, true).ConfigureAwait(false);
+            Note("the later deactivation by SCIM", null);
+        }
+    }
+
     private async ValueTask FillAsync(CopiedTable copied, SavedRow row)
     {
         var (table, withheld) = (copied.Table, copied.WithheldIn(row));
-        var saved = Array.FindAll(copied.Columns, column => !column.IsKey && row.ContainsKey(column.Name));
+        var saved = Array.FindAll(
+            copied.Columns, column => column is { IsKey: false, IsPermanentId: false } && row.ContainsKey(column.Name));
         if (saved.Length + withheld.Length == 0)
         {
             return;

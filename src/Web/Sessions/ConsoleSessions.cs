@@ -67,7 +67,8 @@ internal sealed class ConsoleSessions(
             stored = await store.FindAsync(stored.Hash, http.RequestAborted) ?? stored;
         }
 
-        if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject))
+        if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject)
+            || stored.Created < login.VoidBefore)
         {
             await EndAsync(visit, stored);
             return;

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.DataProtection;
@@ -40,7 +41,7 @@ internal sealed class Passkeys(SecondFactorStore store, ConsoleKeys keys, TimePr
             || await HandlerOf(owner).PerformAttestationAsync(new()
             {
                 HttpContext = visit.Http, CredentialJson = visit.Field("credential"), AttestationState = state,
-            }) is not { Passkey: { } passkey })
+            }) is not { Passkey: { } passkey, UserEntity.Id: { } handle })
         {
             return Rejected;
         }
@@ -48,6 +49,7 @@ internal sealed class Passkeys(SecondFactorStore store, ConsoleKeys keys, TimePr
         return new FactorRow(Base64Url.EncodeToString(passkey.CredentialId), FactorKind.Passkey, name, time.GetUtcNow())
         {
             PublicKey = passkey.PublicKey, Counter = passkey.SignCount, IsBackupEligible = passkey.IsBackupEligible,
+            Handle = long.Parse(handle, CultureInfo.InvariantCulture),
         };
     }
 
@@ -76,15 +78,25 @@ internal sealed class Passkeys(SecondFactorStore store, ConsoleKeys keys, TimePr
     private static PasskeyHandler<string> HandlerOf(PasskeyOwner owner) =>
         new(owner.Manager, Options.Create(new IdentityPasskeyOptions { UserVerificationRequirement = "preferred" }));
 
-    private async Task<PasskeyOwner> LoadAsync(Visit visit) => new(
-        visit.Session!.Login.Id.ToString(CultureInfo.InvariantCulture),
-        [
-            .. (await store.ListAsync(visit.Session.Login.Id, visit.Http.RequestAborted))
-                .Where(static row => row.Kind == FactorKind.Passkey)
-                .Select(static row => new UserPasskeyInfo(
+    /// <summary>
+    /// All passkeys of a person have one user handle. The first gets the permanent id, except where a node of 0.7.0,
+    /// which expects the login's id, may still run. The login's id of an administrator is random anyway.
+    /// </summary>
+    private async Task<PasskeyOwner> LoadAsync(Visit visit)
+    {
+        var login = visit.Session!.Login;
+        var rows = (await store.ListAsync(login.Id, visit.Http.RequestAborted))
+            .RemoveAll(static row => row.Kind != FactorKind.Passkey);
+        var handle = rows is [.., var newest] ? newest.Handle ?? login.Id
+            : login is { Id: > 0, PermanentId: >= IdentityRules.RandomIdMin } ? login.PermanentId : login.Id;
+        return new(
+            IdentityRules.Text(handle),
+            [
+                .. rows.Select(static row => new UserPasskeyInfo(
                     Base64Url.DecodeFromChars(row.Id), row.PublicKey!, row.Created, (uint)row.Counter, null, false,
                     row.IsBackupEligible, false, [], [])),
-        ]);
+            ]);
+    }
 
     /// <summary>A challenge is valid only in the session that it was made for.</summary>
     private async Task<IDataProtector> ProtectorAsync(Visit visit) => (await keys.GetAsync(visit.Http.RequestAborted))

@@ -40,7 +40,7 @@ internal sealed class ProviderTrips(ConsoleKeys keys, TimeProvider time)
         var text = JsonSerializer.Serialize(trip, ProviderTripJson.Default.ProviderTrip);
         visit.Http.Response.Cookies.Append(
             CookieName, (await ProtectorAsync(visit)).Protect(text),
-            OptionsOf(visit, ProviderLogins.PathOf(login.Owner), Lifetime));
+            OptionsOf(visit, ProviderLogins.PathOf(login), Lifetime));
     }
 
     /// <summary>Returns null unless this browser has begun the login that the request answers.</summary>
@@ -51,7 +51,7 @@ internal sealed class ProviderTrips(ConsoleKeys keys, TimeProvider time)
             var trip = visit.Http.Request.Cookies[CookieName] is not { } cookie ? null : JsonSerializer.Deserialize(
                 (await ProtectorAsync(visit)).Unprotect(cookie), ProviderTripJson.Default.ProviderTrip);
             if (trip is null || trip.Expires < time.GetUtcNow() || trip.Login.Request.State != visit.Query("state")
-                || ProviderLogins.PathOf(trip.Login.Owner) != visit.Path)
+                || ProviderLogins.PathOf(trip.Login) != visit.Path)
             {
                 return null;
             }

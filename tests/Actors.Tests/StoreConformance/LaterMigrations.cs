@@ -7,6 +7,7 @@ internal static class LaterMigrations
         UndoParties +
         UndoProviderOptions +
         UndoImportOwners +
+        UndoIdentities +
         UndoPersons +
         UndoDigestIndex +
         UndoSingleSignOn +
@@ -41,6 +42,8 @@ internal static class LaterMigrations
         + "DROP TRIGGER count_inserted_spool; DROP TRIGGER count_deleted_spool; "
         + "DROP TRIGGER count_inserted_trace_block; DROP TRIGGER count_deleted_trace_block; "
         + "DROP TRIGGER count_updated_trace_block; "
+        + "DROP TRIGGER draw_id_of_account; DROP TRIGGER draw_id_of_tenant; "
+        + "DROP TRIGGER follow_person; DROP TRIGGER forget_restored_user; "
         + "DROP TRIGGER rename_annotations; DROP TRIGGER delete_annotations; "
         + "DROP TRIGGER rename_shares; DROP TRIGGER delete_shares; "
         + "DROP TRIGGER rename_collection_shares; DROP TRIGGER delete_collection_shares; "
@@ -65,6 +68,7 @@ internal static class LaterMigrations
         + "DROP FUNCTION count_released_objects, clear_suspension CASCADE; "
         + "DROP FUNCTION refuse_commit_after_rollback CASCADE; "
         + "DROP TABLE write_receipt; "
+        + "DROP FUNCTION draw_permanent_id, follow_person, forget_restored_user CASCADE; "
         + "DROP FUNCTION rename_annotations, delete_annotations CASCADE; "
         + "DROP FUNCTION rename_shares, delete_shares, delete_group, delete_group_address CASCADE; "
         + "DROP FUNCTION rename_collection_shares, delete_collection_shares CASCADE; "
@@ -91,6 +95,11 @@ internal static class LaterMigrations
         "ALTER TABLE api_token DROP COLUMN is_for_scim; DROP INDEX user_group_external_id; ";
 
     private const string UndoDigestIndex = "DROP INDEX tenant_quarantine_digest; ";
+
+    private const string UndoIdentities =
+        "DROP TABLE former_user; DROP INDEX account_permanent_id; DROP INDEX tenant_permanent_id; "
+        + "ALTER TABLE tenant DROP COLUMN permanent_id; ALTER TABLE account DROP COLUMN permanent_id; "
+        + "ALTER TABLE account DROP COLUMN void_before; ALTER TABLE account DROP COLUMN name_released; ";
 
     private const string UndoSingleSignOn =
         "DROP TABLE login_provider; DROP INDEX account_provider_subject; DROP INDEX account_external_id; "

@@ -66,6 +66,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "administrators", """{"name":"root","password":"long enough","role":"help-desk","tenant":"t"}"""),
         ("PUT", "administrators/put", """{"password":"long enough","role":"help-desk","tenant":"t"}"""),
         ("PUT", "administrators/root/password", """{"password":"long enough"}"""),
+        ("PUT", "administrators/root/user", """{"user":"none"}"""),
         ("POST", "tokens", """{"name":"k","tenant":"t","scope":"read","expires":"2999-01-01T00:00:00Z","role":null}"""),
         ("PUT", "tenants/t/second-factor", """{"required":false}"""),
         ("PUT", "domains/none.test/keys/mail", $$"""{"privateKey":"{{Dkim.DkimKeyTextTests.Seed}}"}"""),

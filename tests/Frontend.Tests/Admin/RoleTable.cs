@@ -193,6 +193,10 @@ internal static class RoleTable
         {
             Before = [AddAdministrator],
         },
+        new("PUT administrators/{name}/user", Who.ChangeTenant, "admin.link", """{"user":"{address}"}""")
+        {
+            Before = [AddAdministrator],
+        },
         new("DELETE administrators/{name}", Who.ChangeTenant, "admin.remove") { Before = [AddAdministrator] },
         new("GET tokens", Who.ReadAccess) { Before = [AddToken] },
         new("POST tokens", Who.ChangeTenant, "token.add", """{"name":"billing","tenant":"{tenant}"}"""),

@@ -63,6 +63,8 @@ public abstract class WebhookSuite(FeedbackNode node)
         var full = await own.NextAsync();
 
         Assert.Equal(("account.changed", "user.add", $"cy@{domain}"), (added.Type, added["action"], added["target"]));
+        Assert.Contains(added["userId"], await node.OkAsync($"user show cy@{domain}"), StringComparison.Ordinal);
+        Assert.Contains(added["tenantId"], await node.OkAsync($"tenant show {domain}"), StringComparison.Ordinal);
         Assert.Equal(("mail.bounced", "x@nowhere.test", ann), (bounced.Type, bounced["recipient"], bounced["user"]));
         Assert.Equal(("<1@a>", "limit"), (bounced["messageId"], held["reason"]));
         Assert.Equal(("mail.held", "1"), (held.Type, held["recipients"]));

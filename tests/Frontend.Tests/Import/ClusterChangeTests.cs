@@ -160,6 +160,29 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    public async Task The_ids_that_an_export_of_the_previous_version_lacks_arrive_with_the_move()
+    {
+        var d = await Old.AddTenantAsync();
+        var move = new TenantMove(Old, New, d);
+        await RunAsync(Old, d, "group add Team ann@# --tenant #", "admin add bob@# --tenant #");
+        await Old.SqlAsync(
+            "UPDATE account SET external_id = 'e' WHERE id = $1", (await UserAsync(Old, $"bob@{d}")).Id.Value);
+        await Old.OkAsync($"export tenant {d} {move.Export} --with-passwords");
+        var file = $"{move.Export}/settings/1.json";
+        var text = await File.ReadAllTextAsync(file, Cancelled);
+        await File.WriteAllTextAsync(file, text.Replace("permanent_id", "other", StringComparison.Ordinal), Cancelled);
+        await New.OkAsync($"tenant add {d}");
+
+        Has("has no ids", await New.OkAsync($"import export {move.Export} --moving --trust"));
+        await move.ConnectAsync(d);
+        await RunAsync(Old, d, "user remove bob@#", "user contain ann@#", "user contain ann@# --undo");
+        await move.SwitchAsync();
+
+        await move.AssertEqualAsync();
+        Has("(locked)", await New.OkAsync($"admin list --tenant {d}"));
+    }
+
+    [Fact]
     public async Task A_change_that_needs_trust_fails_the_run_and_the_wrong_cluster_changes_nothing()
     {
         var d = await Old.AddTenantAsync();

@@ -205,6 +205,9 @@ internal sealed record FullTenant(string Name, string AppPassword)
             "UPDATE account SET provider_subject = 'https://id.far.test oid=1', external_id = 'e1', "
                 + $"given_name = 'Änn', family_name = 'Lee' WHERE folded = 'ann' AND {OfTenant}",
             $"UPDATE administrator SET provider_subject = 'https://id.far.test oid=2' WHERE {OfTenant}",
+            $"UPDATE account SET void_before = 1000 WHERE folded = 'ann' AND {OfTenant}",
+            "INSERT INTO former_user SELECT id, 7, 'eve@gone.test', 'https://id.gone.test oid=7', 'e7', 'key', 1, "
+                + "4000000000000, 1 FROM tenant WHERE name = $1",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE account SET suspended_by = 10, own_storage_octets = 5000000, own_retention_days = 300, "

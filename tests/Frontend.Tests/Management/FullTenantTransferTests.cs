@@ -145,7 +145,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
         var rows = await FullTenant.DescribeAsync(sqlite, "Old");
         Assert.All(
             ["a@old.test account storage_octets=1048576", "old.test alias b", "Old sieve_script all 1 5"],
-            row => Assert.Contains(row, rows));
+            row => Assert.Contains(row, rows.Select(line => line.Split(" permanent_id=")[0])));
     }
 
     [Theory]
@@ -162,6 +162,8 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     [InlineData(true, "OWN", null, "domain_setting", """{"name":"dkim_rotation_days","value":"x"}""", "not valid")]
     [InlineData(true, "OWN", "ann", "auto_reply", """{"subject":"a\nb","text":"c","starts":"0","ends":"1"}""", "valid")]
     [InlineData(true, "OWN", "ann", "account", """{"foreign_hash":"{PLAIN}x"}""", "is kept")]
+    [InlineData(true, "OWN", "ann", "second_factor",
+        """{"id":"a","kind":"2","name":"a","flags":"0","counter":"0","created":"1"}""", "export of version 0.7.0")]
     [InlineData(true, null, null, "api_token",
         """{"folded":"a","name":"a","digest":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=","role":"4"}""", "\"role\"")]
     public async Task An_edited_row_is_named_and_changes_nothing(
@@ -242,7 +244,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
-    public async Task A_restore_names_the_factors_that_cannot_work_and_pauses_the_directory_sync()
+    public async Task A_restore_brings_passkeys_and_recovery_codes_with_their_handle_and_pauses_the_directory_sync()
     {
         var d = (await FullTenant.AddAsync(sqlite)).Name;
         const string OfTenant = "tenant = (SELECT id FROM tenant WHERE name = $1)";
@@ -251,14 +253,15 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
         await sqlite.SqlAsync(
             "INSERT INTO second_factor (owner, id, kind, name, flags, counter, created) SELECT owner, 'id' || k, k, "
             + $"'', 0, 0, 1 FROM second_factor, (SELECT 2 AS k UNION SELECT 3) WHERE {OfUsers}", d);
+        var owners = await sqlite.SqlAsync($"SELECT '' || owner FROM second_factor WHERE kind > 1 AND {OfUsers}", d);
         var backup = await sqlite.BackUpAsync();
         await RemoveAsync(sqlite, d);
 
         var output = await sqlite.OkAsync($"tenant restore-backup {d}", backup);
 
-        Has("passkeys and recovery codes work only for the original account", output);
         Has("automatic directory sync", output);
-        Assert.Equal("app", Assert.Single(await sqlite.SqlAsync($"SELECT id FROM second_factor WHERE {OfUsers}", d)));
+        Assert.Equal(
+            owners, await sqlite.SqlAsync($"SELECT '' || handle FROM second_factor WHERE kind > 1 AND {OfUsers}", d));
         Assert.Single(
             await sqlite.SqlAsync($"SELECT '' FROM tenant_directory WHERE next_sync IS NULL AND {OfTenant}", d));
     }
@@ -352,6 +355,26 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
             setting => Has($"Not restored: {setting}", output));
         Lacks("signing_key", string.Join('\n', await FullTenant.DescribeAsync(postgres, d)));
         Assert.Null(postgres.Service<SecretProtector>().Problem);
+    }
+
+    [Fact]
+    public async Task A_restore_into_another_store_follows_a_rename_and_gives_a_namesake_nothing()
+    {
+        const string Mark = "UPDATE account SET external_id = $2 WHERE folded = 'bob' "
+            + "AND tenant = (SELECT id FROM tenant WHERE name = $1)";
+        var d = await postgres.AddTenantAsync();
+        await postgres.SqlAsync(Mark, d, "leaver");
+        var backup = await postgres.BackUpAsync();
+        await sqlite.OkAsync($"tenant restore-backup {d}", backup);
+        await sqlite.OkAsync($"user rename ann@{d} lee@{d} --no-alias");
+        await sqlite.OkAsync($"user remove bob@{d}");
+        await sqlite.OkAsync($"user add bob@{d}");
+        await sqlite.SqlAsync(Mark, d, "newcomer");
+
+        var run = await sqlite.RunAsync($"tenant restore-backup {d}", backup);
+
+        Has("given to a new user", run.Output + run.Error);
+        Lacks("ann@", await sqlite.OkAsync($"user list {d}"));
     }
 
     private static void Has(string expected, string? text) =>

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using MailCluster.Storage.Declarations;
 using Xunit;
 
@@ -38,7 +39,7 @@ public abstract class ImportRightsSuite(ManagedNode node)
 
         Assert.All((await FullTenant.DescribeAsync(node, d)).Except(cleared), line => Assert.Matches(
             @" (annotation|folder) | allows=0 | sieve_script (own 0|all 1) | account display_name=[^=]+=[^=]+$",
-            line));
+            Regex.Replace(line, @" permanent_id=\d+", "")));
         Assert.All([preview, output], text => Has(
             text, $"not imported: shares (bob@{d})", $"forwarding ann@{d} to ", "not imported: master login",
             "not imported: API tokens", "inactive"));
@@ -207,7 +208,8 @@ public abstract class ImportRightsSuite(ManagedNode node)
         {
             foreach (var table in Features.Tables.Reverse().Where(table => table.Owner == owner.Kind))
             {
-                var unset = string.Join(", ", table.Columns.Where(column => column is { Reason: null, IsKey: false })
+                var unset = string.Join(", ", table.Columns
+                    .Where(column => column is { Reason: null, IsKey: false, IsPermanentId: false })
                     .Select(column => $"{column.Name} = {(object?)column.Default ?? "NULL"}"));
                 if (table is { Transfer: Transfer.Rows } or { Name: "alias" or "alias_target" or "sieve_script" })
                 {

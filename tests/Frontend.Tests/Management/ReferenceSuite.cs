@@ -223,7 +223,7 @@ public abstract class ReferenceSuite(ManagedNode node)
 
         var before = await ChangeAsync(d, $"shared-mailbox convert ann@{d}", staying);
 
-        Assert.Equal(["account", "second_factor"], await LostAsync(before, d));
+        Assert.Equal(["account", "administrator", "second_factor"], await LostAsync(before, d));
         Assert.DoesNotMatch(
             @"ann@\S+ account .*(is_master|salt|app_passwords)",
             string.Join('\n', await FullTenant.DescribeAsync(node, d)));

@@ -116,6 +116,25 @@ public abstract partial class ProviderLoginSuite(SignOnNode node) : IAsyncLifeti
     }
 
     [Fact]
+    public async Task A_leavers_session_as_administrator_ends_for_good_and_her_namesake_gets_no_role()
+    {
+        const string Namesake = """{"sub":"namesake"}""";
+        await node.OkAsync($"admin add {Ann} --tenant {_domain} --password", ManagedNode.Password);
+        await ExpectAsync(">Administrator<", await AuthorizeAsync(_provider, Ann, Ann));
+        Assert.Equal("REFUSED", await node.TryAsync(Ann, _provider.TokenOf(Ann, Namesake)));
+
+        await node.OkAsync($"user suspend {Ann}");
+        await node.OkAsync($"user suspend {Ann} --undo");
+
+        await ExpectAsync("Your session has ended", "overview");
+        await node.OkAsync($"user remove {Ann}");
+        await node.OkAsync($"user add {Ann}");
+        Assert.Contains("<h1>Log in</h1>", await LogInAsync(Ann), StringComparison.Ordinal);
+        await ExpectAsync("names a removed or suspended user", await AuthorizeAsync(_provider, Ann, Ann));
+        await ExpectAsync("Mailbox user", await AuthorizeAsync(_provider, Ann, Ann, Namesake));
+    }
+
+    [Fact]
     public async Task A_second_factor_is_still_needed_after_the_provider()
     {
         await node.OkAsync($"second-factor require {_domain}");

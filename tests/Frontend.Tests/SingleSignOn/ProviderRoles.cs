@@ -13,6 +13,11 @@ internal static class ProviderRoles
     private const string Own = "login-provider?tenant={tenant}";
     private const string Connect = $"PATCH {Own} {Settings}";
 
+    private const string AddFormerUser = """
+        POST tenants/{tenant}/settings/import {"domains":["{domain}"],
+         "entries":[{"tables":{"former_user":[{"person":"1","address":"{address}","removed":"4000000000000"}]}}]}
+        """;
+
     public static RoleRow[] Rows { get; } =
     [
         new("GET login-provider", Who.ReadAccess) { Path = Own, Before = [Connect] },
@@ -23,5 +28,10 @@ internal static class ProviderRoles
             Path = "login-provider/test?tenant={tenant}", Before = [Connect],
         },
         new("POST login-provider/unlink", Who.ChangeTenant, "sso.unlink", """{"name":"{address}"}"""),
+        new("GET tenants/{tenant}/former-users", Who.ReadAccess),
+        new("DELETE tenants/{tenant}/former-users/{address}", Who.ChangeTenant, "sso.forget")
+        {
+            Before = [AddFormerUser],
+        },
     ];
 }

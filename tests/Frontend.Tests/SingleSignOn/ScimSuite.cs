@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Collections;
 using MailCluster.Frontend.Tests.Feedback;
+using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.SingleSignOn;
@@ -10,10 +12,40 @@ namespace MailCluster.Frontend.Tests.SingleSignOn;
 public sealed class SqliteScimTests(SqliteSignOnNode node) : ScimSuite(node);
 
 [Collection(nameof(PostgresSignOnNode))]
-public sealed class PostgresScimTests(PostgresSignOnNode node) : ScimSuite(node);
+public sealed class PostgresScimTests : ScimSuite
+{
+    private readonly PostgresSignOnNode _node;
+
+    public PostgresScimTests(PostgresSignOnNode node)
+        : base(node) => _node = node;
+
+    /// <summary>The row of the old node exists only inside the transaction, so the cluster never sees it.</summary>
+    [Theory]
+    [InlineData(NodeState.Up)]
+    [InlineData(NodeState.Down)]
+    public async Task Ids_stay_row_numbers_while_a_node_of_the_previous_version_runs(NodeState state)
+    {
+        var name = _node.NewName();
+        var random = await _node.Service<ISqlEngine>().WriteAsync(
+            async session =>
+            {
+                await session.RunAsync(
+                    "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
+                    + "VALUES ('old', 1, '', $1, now(), '0.7.0', 4)", (int)state);
+                var domain = await session.InsertDomainAsync(name, name, DateTimeOffset.UnixEpoch);
+                await session.RunAsync("DELETE FROM node WHERE name = 'old'");
+                return await session.NumberAsync(
+                    "SELECT count(a.permanent_id) + count(t.permanent_id) FROM account a "
+                    + "JOIN tenant t ON t.id = a.tenant WHERE t.id = $1", domain.Tenant.Value);
+            },
+            TestContext.Current.CancellationToken);
+
+        Assert.Equal(state == NodeState.Down ? 2 : 0, random);
+    }
+}
 
 /// <summary>In the bodies, an apostrophe stands for a quotation mark, and "@D" for "@" and the domain.</summary>
-public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
+public abstract partial class ScimSuite(SignOnNode node) : IAsyncLifetime
 {
     private readonly HttpClient _client = new() { BaseAddress = new(node.Web, "scim/v2/") };
     private string _domain = "";
@@ -111,7 +143,7 @@ public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
         {
             await SendAsync(204, $"PATCH Groups/{id}", $"{{'Operations':[{{{operation}}}]}}");
             var group = await SendAsync(200, $"GET Groups/{id}");
-            Assert.Equal(members, group["members"]!.AsArray().Select(member => (string)member!["value"]!));
+            Assert.Equivalent(members, group["members"]!.AsArray().Select(one => (string)one!["value"]!), strict: true);
         }
 
         await SendAsync(200, $"PUT Groups/{id}", $"{{'displayName':'Team','members':[{{'value':'{bob}'}}]}}");
@@ -142,13 +174,15 @@ public abstract class ScimSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unknown_member_keeps_nobody_out_and_a_removed_user_can_leave()
+    public async Task An_unknown_member_refuses_the_whole_request_and_a_removed_user_can_leave()
     {
         var (ann, bob) = (await IdOfAsync("ann"), await IdOfAsync("bob"));
         var group = $"Groups/{(await SendAsync(201, "POST Groups", "{'displayName':'Team'}"))["id"]}";
         var members = $"[{{'value':'{ann}'}},{{'value':'{bob}'}},{{'value':'987654321'}}]";
 
         await SendAsync(400, $"PUT {group}", $"{{'displayName':'Team','members':{members}}}");
+        Assert.Empty((await SendAsync(200, $"GET {group}"))["members"]!.AsArray());
+        await SendAsync(200, $"PUT {group}", TeamOf(ann, bob));
         await SendAsync(204, $"DELETE Users/{ann}");
         await SendAsync(
             204, $"PATCH {group}", $"{{'Operations':[{{'op':'remove','path':'members','value':{{'value':{ann}}}}}]}}");

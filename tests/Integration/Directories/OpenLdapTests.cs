@@ -109,12 +109,14 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
         // Until the next sync, the moved entry is found by its id, and the new Bob cannot open the old Bob's mailbox.
         Assert.Equal("OK", node.Login("ann@life.test", "ann-secret"));
         Assert.Equal(Refused, node.Login("bob@life.test", "bob-secret"));
+        node.Running.Admin("admin", "add", "bob@life.test", "--tenant", "life");
         node.Sync("life");
         Assert.Equal(number, User("lee@life.test").GetProperty("number").GetInt64());
         Assert.Equal("Ann Lee", User("lee@life.test").GetProperty("name").GetString());
         Assert.Equal(["lee@life.test"], node.Targets("ann@life.test"));
         Assert.Equal(["lee@life.test"], node.Targets("info@life.test"));
         Assert.True(User("bob@life.test").GetProperty("suspended").GetBoolean());
+        Assert.True(node.Call(HttpMethod.Get, "administrators/bob@life.test").GetProperty("locked").GetBoolean());
 
         Run("life", 0, "sync", "--relink");
         Assert.Equal("OK", node.Login("bob@life.test", "bob-secret"));

@@ -24,6 +24,7 @@ internal static partial class PageTable
             new FormRow("add", Who.Admins, "name=new%40{domain}&role=help-desk&tenant={tenant}"),
             new FormRow("password", Who.Admins, "name={staff}"),
             new FormRow("reset", Who.Admins, "name={staff}"),
+            new FormRow("unlock", Who.Admins, "name={staff}"),
             new FormRow("remove", Who.Admins, "name={staff}")) { Prepare = AddAccessAsync },
         new("/login/provider", Who.Anybody, new FormRow("begin", Who.Anybody, "name=a%40far.test") { Status = 422 }),
         new("/login/callback", Who.Anybody) { IsShown = false, Status = 403 },

@@ -135,6 +135,12 @@ internal sealed class LoginWatch : IDisposable
             return ConnectionEndReason.LoginRevoked;
         }
 
+        // A containment may have come and gone since the last check.
+        if (user.ProviderSubject is not null && account.VoidBefore?.ToUnixTimeMilliseconds() > user.VoidBefore)
+        {
+            return ConnectionEndReason.LoginRevoked;
+        }
+
         // The cache may not have the link yet that a login on another node has just made.
         if (user.ProviderSubject is { } subject && subject != account.ProviderSubject
             && subject != (await _store.FindAccountAsync(account.LocalPart, account.DomainName, CancellationToken.None)

@@ -10,12 +10,17 @@ namespace MailCluster.Storage.Stores.Sharing;
 internal sealed record GroupRecord(
     long Id, TenantId Tenant, string Name, GroupWriters Writers, bool IsFromDirectory, int Members)
 {
+    public long PermanentId { get; init; }
+
     /// <summary>The addresses in alphabetical order. Only a directory gives a group more than one.</summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
 }
 
 /// <param name="Name">The user's full name, or null.</param>
-internal sealed record GroupMember(AccountId Id, string Address, string? Name);
+internal sealed record GroupMember(AccountId Id, string Address, string? Name)
+{
+    public static GroupMember Of(AccountRecord user) => new(user.Id, user.Address, user.DisplayName);
+}
 
 /// <param name="HasTargets">The alias has targets of its own, which a directory has given it.</param>
 internal sealed record GroupAddress(long Group, HostedAddress Address, bool HasTargets);
@@ -32,9 +37,15 @@ internal sealed record GroupEdit
 
     public bool RemovesAddresses { get; init; }
 
-    public IReadOnlyList<AccountRecord> Added { get; init; } = [];
+    public IReadOnlyList<GroupMember> Added { get; init; } = [];
 
-    public IReadOnlyList<AccountRecord> Removed { get; init; } = [];
+    public IReadOnlyList<GroupMember> Removed { get; init; } = [];
+
+    /// <summary>The accounts of removed users who leave the group.</summary>
+    public long[] RemovedUsers { get; init; } = [];
+
+    /// <summary>The group's id at the SCIM provider. An empty one clears it.</summary>
+    public string? ExternalId { get; init; }
 
     public bool Drops(HostedAddress present) => Address is null ? RemovesAddresses : Address != present;
 }

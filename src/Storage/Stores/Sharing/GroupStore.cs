@@ -19,7 +19,8 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
 
     public const string Groups =
         "SELECT x.id, x.tenant, x.name, x.writers, x.directory_key, "
-        + $"(SELECT count(*) FROM {GroupSql.Members} WHERE m.user_group = x.id) FROM user_group x WHERE x.tenant = $1 ";
+        + $"(SELECT count(*) FROM {GroupSql.Members} WHERE m.user_group = x.id), coalesce(x.permanent_id, x.id) "
+        + "FROM user_group x WHERE x.tenant = $1 ";
 
     /// <summary>Returns a page of a tenant's groups in the order of their names.</summary>
     /// <param name="after">The last name of the previous page, or null.</param>
@@ -33,6 +34,10 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
     public async ValueTask<GroupRecord?> FindAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
         (await engine.ReadAsync(
             session => ListAsync(session, "AND x.folded = $2", tenant.Value, Folded.Person(name)), cancellationToken)
+            .ConfigureAwait(false)).FirstOrDefault();
+
+    public async ValueTask<GroupRecord?> FindAsync(TenantId tenant, long id, CancellationToken cancellationToken) =>
+        (await engine.ReadAsync(session => ListAsync(session, "AND x.id = $2", tenant.Value, id), cancellationToken)
             .ConfigureAwait(false)).FirstOrDefault();
 
     /// <summary>Lists the members by address, without removed users.</summary>
@@ -76,7 +81,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             Groups + condition,
             static row => new GroupRecord(
                 row.Number(0), new(row.Number(1)), row.Text(2), (GroupWriters)row.Number(3), !row.IsNull(4),
-                (int)row.Number(5)),
+                (int)row.Number(5)) { PermanentId = row.Number(6) },
             values).ConfigureAwait(false);
         var addresses = (await GroupSql.ListAddressesAsync(session, [.. groups.Select(static one => one.Id)])
             .ConfigureAwait(false)).ToLookup(static row => row.Group, static row => row.Address.ToString());
@@ -121,12 +126,14 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
         }
 
         var members = (await session.NumbersAsync("SELECT account FROM group_member WHERE user_group = $1", id)
-            .ConfigureAwait(false)).Except(IdsOf(edit.Removed)).Union(IdsOf(edit.Added)).Count();
+            .ConfigureAwait(false)).Except(LeaversOf(edit)).Union(IdsOf(edit.Added)).Count();
         var hasAddress = edit.Address is not null || (!edit.RemovesAddresses && !addresses.IsEmpty);
         return members > (hasAddress ? RecipientsMax : MembersMax) ? GroupOutcome.TooManyMembers : GroupOutcome.Done;
     }
 
-    private static long[] IdsOf(IEnumerable<AccountRecord> users) =>
+    private static long[] LeaversOf(GroupEdit edit) => [.. IdsOf(edit.Removed), .. edit.RemovedUsers];
+
+    private static long[] IdsOf(IEnumerable<GroupMember> users) =>
         [.. users.Select(static user => user.Id.Value)];
 
     private static async ValueTask<GroupOutcome> CheckExistenceAsync(
@@ -146,6 +153,13 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             _ = await session.RunAsync(
                 "UPDATE user_group SET name = $2, folded = $3 WHERE id = $1 AND name <> $2", id, name,
                 Folded.Person(name)).ConfigureAwait(false);
+        }
+
+        if (edit.ExternalId is { } externalId)
+        {
+            _ = await session.RunAsync(
+                "UPDATE user_group SET external_id = nullif($2, '') WHERE id = $1", id, externalId)
+                .ConfigureAwait(false);
         }
 
         if (edit.Writers is { } writers)
@@ -173,7 +187,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             _ = await GroupSql.LinkAsync(session, address, id, hasTargets: false).ConfigureAwait(false);
         }
 
-        await GroupSql.ChangeMembersAsync(session, id, IdsOf(edit.Added), IdsOf(edit.Removed)).ConfigureAwait(false);
+        await GroupSql.ChangeMembersAsync(session, id, IdsOf(edit.Added), LeaversOf(edit)).ConfigureAwait(false);
     }
 
     private async Task<GroupOutcome> ChangeAsync(

@@ -13,7 +13,11 @@ internal sealed record ScimSelection(TenantId Tenant, params (string Sql, object
 
     public object[] Values => [Tenant.Value, .. Terms.Select(static term => term.Value)];
 
-    public static ScimSelection ById(TenantId tenant, long id) => new(tenant, ("x.id = ?", id));
+    public static ScimSelection ById(TenantId tenant, long id) => new(tenant, ($"{ScimStore.Id} = ?", id));
+
+    /// <summary>Selects the account that has an address, unless the provider has released that name.</summary>
+    public static ScimSelection UserByAddress(TenantId tenant, long row) =>
+        new(tenant, ("x.id = ? AND x.name_released = 0", row));
 
     /// <summary>No row has the number 0.</summary>
     public static ScimSelection ByRow(TenantId tenant, long row) => new(tenant, ("x.id = ?", row));
@@ -33,7 +37,7 @@ internal sealed record ScimSelection(TenantId Tenant, params (string Sql, object
     public static ScimSelection GroupByMember(TenantId tenant, long user) => new(
         tenant,
         ("x.id IN (SELECT m.user_group FROM account a JOIN group_member m ON m.account = a.id "
-            + "WHERE a.id = ? AND a.tenant = $1 AND a.is_shared = 0)", user));
+            + "WHERE coalesce(a.permanent_id, a.id) = ? AND a.tenant = $1 AND a.is_shared = 0)", user));
 
     /// <summary>
     /// To keep the prepared statements few, the terms are sorted, and two values for one column select nothing.
@@ -44,78 +48,67 @@ internal sealed record ScimSelection(TenantId Tenant, params (string Sql, object
             : new(Tenant, [.. Terms.Union(other.Terms).OrderBy(static term => term.Sql, StringComparer.Ordinal)]);
 }
 
-/// <summary>Reads users and groups as SCIM shows them, and stores the attributes that only SCIM uses.</summary>
+/// <param name="Address">Null for a user who was removed, or has become a shared mailbox.</param>
+internal sealed record ScimMember(long Id, AccountId Account, string? Address);
+
+/// <summary>Reads users and groups as SCIM shows them.</summary>
 internal sealed class ScimStore(ISqlEngine engine)
 {
+    /// <summary>The permanent id of the user or group "x".</summary>
+    public const string Id = "coalesce(x.permanent_id, x.id)";
+
     /// <summary>A shared mailbox is no person. A removed user has no domain.</summary>
     private const string Users = "FROM account x JOIN domain d ON d.id = x.domain WHERE x.is_shared = 0 AND ";
 
+    private const string UserColumns =
+        $"{Id}, x.local_part || '@' || d.name, CASE WHEN {SuspensionStore.ByProvider} THEN 1 ELSE 0 END, "
+        + "x.external_id, x.display_name, x.given_name, x.family_name, x.id, CAST(x.suspended AS integer), "
+        + "x.name_released";
+
     private const string Groups = "FROM user_group x WHERE ";
 
-    /// <summary>Removed users have the negated tenant.</summary>
-    private const string RemovedMembers =
-        "user_group = $2 AND (SELECT a.tenant FROM account a WHERE a.id = group_member.account) = $1";
+    public static ValueTask<ScimUser?> FindUserAsync(ISqlSession session, ScimSelection selection) =>
+        session.FindAsync($"SELECT {UserColumns} {Users}{selection.Condition} LIMIT 1", ReadUser, selection.Values);
 
     public ValueTask<(long Total, ImmutableArray<ScimUser> Page)> ListUsersAsync(
-        ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) => ListAsync(
-        $"x.id, x.local_part || '@' || d.name, CAST({SuspensionStore.ByProvider} AS integer), x.external_id, "
-        + "x.display_name, x.given_name, x.family_name", Users, selection, (skipped, limit),
-        static row => new ScimUser(row.Number(0), row.Text(1), row.Number(2) == 0)
-        {
-            ExternalId = row.TextOrNull(3),
-            DisplayName = row.TextOrNull(4),
-            GivenName = row.TextOrNull(5),
-            FamilyName = row.TextOrNull(6),
-        },
-        cancellationToken);
+        ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) =>
+        ListAsync(UserColumns, Users, selection, (skipped, limit), ReadUser, cancellationToken);
 
     /// <summary>The groups come without their members.</summary>
     public ValueTask<(long Total, ImmutableArray<ScimGroup> Page)> ListGroupsAsync(
         ScimSelection selection, long skipped, int limit, CancellationToken cancellationToken) => ListAsync(
-        "x.id, x.name, x.external_id", Groups, selection, (skipped, limit),
-        static row => new ScimGroup(row.Number(0), row.Text(1), row.TextOrNull(2)), cancellationToken);
+        $"{Id}, x.name, x.external_id, x.id", Groups, selection, (skipped, limit),
+        static row => new ScimGroup(row.Number(0), row.Text(1), row.TextOrNull(2)) { Row = row.Number(3) },
+        cancellationToken);
 
-    /// <summary>Returns the addresses of those of the users that the tenant has.</summary>
-    public ValueTask<ImmutableArray<string>> ListAddressesAsync(
-        TenantId tenant, long[] users, CancellationToken cancellationToken) => engine.ReadAsync(
+    /// <summary>Finds the ids that the tenant has, or has had. Removed users have the negated tenant.</summary>
+    public ValueTask<ImmutableArray<ScimMember>> FindMembersAsync(
+        TenantId tenant, long[] ids, CancellationToken cancellationToken) => ids is [] ? new([]) : engine.ReadAsync(
         session => session.ListAsync(
-            $"SELECT x.local_part || '@' || d.name {Users}x.tenant + 0 = $1 AND x.id = ANY ($2)",
-            static row => row.Text(0), tenant.Value, users),
+            $"SELECT {Id}, x.id, (SELECT x.local_part || '@' || d.name FROM domain d WHERE d.id = x.domain "
+            + $"AND x.is_shared = 0) FROM account x WHERE {Id} = ANY ($2) AND x.tenant IN ($1, 0 - $1) "
+            + "UNION ALL SELECT person, 0, NULL FROM former_user WHERE tenant = $1 AND person = ANY ($2)",
+            static row => new ScimMember(row.Number(0), new(row.Number(1)), row.TextOrNull(2)), tenant.Value, ids),
         cancellationToken);
 
-    /// <summary>Lists the members of a group that are users.</summary>
+    /// <summary>Lists the permanent ids of a group's members that are users.</summary>
     public ValueTask<ImmutableArray<long>> ListMembersAsync(
-        TenantId tenant, long group, CancellationToken cancellationToken) => engine.ReadAsync(
+        TenantId tenant, long group, bool withRemoved, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.NumbersAsync(
-            $"SELECT x.id {Users}x.tenant + 0 = $1 "
-            + "AND x.id IN (SELECT account FROM group_member WHERE user_group = $2)", tenant.Value, group),
+            $"SELECT {Id} FROM group_member m CROSS JOIN account x WHERE m.user_group = $2 AND x.id = m.account "
+            + $"AND x.is_shared = 0 AND {(withRemoved ? "abs(x.tenant)" : "x.tenant + 0")} = $1", tenant.Value, group),
         cancellationToken);
 
-    public ValueTask<ImmutableArray<long>> ListRemovedMembersAsync(
-        TenantId tenant, long group, CancellationToken cancellationToken) => engine.ReadAsync(
-        session => session.NumbersAsync(
-            $"SELECT account FROM group_member WHERE {RemovedMembers}", -tenant.Value, group),
-        cancellationToken);
-
-    /// <summary>Ends the membership of those of the users who are removed.</summary>
-    public Task DropRemovedMembersAsync(
-        TenantId tenant, long group, long[] users, CancellationToken cancellationToken) =>
-        users is [] ? Task.CompletedTask : engine.WriteAsync(
-            session => session.RunAsync(
-                $"DELETE FROM group_member WHERE {RemovedMembers} AND account = ANY ($3)", -tenant.Value, group, users),
-            cancellationToken);
-
-    public Task SaveAsync(TenantId tenant, ScimUser user, CancellationToken cancellationToken) => engine.WriteAsync(
-        session => session.RunAsync(
-            "UPDATE account SET external_id = $3, given_name = $4, family_name = $5 WHERE id = $1 AND tenant = $2",
-            user.Id, tenant.Value, user.ExternalId, user.GivenName, user.FamilyName),
-        cancellationToken);
-
-    public Task SaveAsync(TenantId tenant, ScimGroup group, CancellationToken cancellationToken) => engine.WriteAsync(
-        session => session.RunAsync(
-            "UPDATE user_group SET external_id = $3 WHERE id = $1 AND tenant = $2", group.Id, tenant.Value,
-            group.ExternalId),
-        cancellationToken);
+    private static ScimUser ReadUser(ISqlRow row) => new(row.Number(0), row.Text(1), row.Number(2) == 0)
+    {
+        ExternalId = row.TextOrNull(3),
+        DisplayName = row.TextOrNull(4),
+        GivenName = row.TextOrNull(5),
+        FamilyName = row.TextOrNull(6),
+        Account = new(row.Number(7)),
+        IsSuspended = row.Number(8) != 0,
+        IsNameReleased = row.Number(9) != 0,
+    };
 
     private ValueTask<(long Total, ImmutableArray<T> Page)> ListAsync<T>(
         string columns, string rows, ScimSelection selection, (long Skipped, int Limit) page, Func<ISqlRow, T> read,

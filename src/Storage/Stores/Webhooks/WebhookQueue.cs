@@ -27,8 +27,16 @@ internal static class WebhookQueue
 
     private const string Columns = "INSERT INTO webhook_event (webhook, tenant, type, data, created, about) ";
 
+    /// <summary>Adds the permanent ids to the object $2. A new user's id is known only inside the commit.</summary>
+    private const string DataWithIds =
+        "'{' || coalesce('\"tenantId\":\"' || coalesce((SELECT coalesce(permanent_id, id) FROM tenant "
+        + "WHERE id = e.tenant), nullif($9, 0)) || '\",', '') || coalesce('\"userId\":\"' || coalesce(nullif($10, 0), "
+        + "(SELECT coalesce(permanent_id, id) FROM account WHERE id = $11), "
+        + "(SELECT coalesce(permanent_id, id) FROM account WHERE folded = $12 AND tenant + 0 = e.tenant "
+        + "AND domain = (SELECT id FROM domain WHERE folded IN ($13, $14) LIMIT 1))) || '\",', '') || substr($2, 2)";
+
     private const string Insert =
-        Columns + "SELECT w.id, w.tenant, $1, $2, $3, (SELECT name FROM tenant WHERE id = e.tenant) FROM "
+        Columns + $"SELECT w.id, w.tenant, $1, {DataWithIds}, $3, (SELECT name FROM tenant WHERE id = e.tenant) FROM "
         + "(SELECT coalesce((SELECT id FROM tenant WHERE folded = $5), (SELECT tenant FROM account WHERE id = $6), "
         + "(SELECT tenant FROM domain WHERE id = $7), $8) AS tenant) e "
         + "JOIN webhook w ON w.tenant IN (0, e.tenant) WHERE w.is_enabled = 1 AND (w.events & $4) <> 0";
@@ -49,7 +57,7 @@ internal static class WebhookQueue
                 happened.Data.Select(static one => KeyValuePair.Create<string, JsonNode?>(one.Name, JsonOf(one.Value))))
                 .ToJsonString(),
             happened.Time.ToUnixTimeMilliseconds(), (long)happened.Kind, Folded.Tenant(happened.NewTenant ?? ""),
-            happened.User.Value, happened.Domain.Value, happened.Tenant.Value,
+            happened.User.Value, happened.Domain.Value, happened.Tenant.Value, .. IdValues(happened),
         ]);
 
     public static ValueTask<int> QueueAsync(this ISqlSession session, WebhookEvent happened)
@@ -100,6 +108,21 @@ internal static class WebhookQueue
             + await session.RunAsync(
                 "UPDATE webhook_event SET due = NULL WHERE webhook = $1 AND due IS NOT NULL AND created < $2", webhook,
                 expired.ToUnixTimeMilliseconds()).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the parameters of <see cref="DataWithIds"/>.</summary>
+    private static object[] IdValues(WebhookEvent happened)
+    {
+        var change = happened.Change;
+        var isTenant = change?.Action.StartsWith("tenant.", StringComparison.Ordinal) == true;
+        var (removed, target) = (change?.RemovedId ?? 0, isTenant ? "" : SpoolText.Storable(change?.Target) ?? "");
+        var at = target.LastIndexOf('@');
+        var (user, domain) = at < 0 ? ("", "") : (target[..at], target[(at + 1)..]);
+        return
+        [
+            isTenant ? removed : 0, isTenant ? 0 : removed, (change?.Account ?? happened.User).Value,
+            Folded.LocalPart(user), Folded.Domain(domain), ImportPlan.OtherForm(domain),
+        ];
     }
 
     private static JsonNode? JsonOf(object? value) => value switch

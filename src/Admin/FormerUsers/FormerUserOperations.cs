@@ -1,0 +1,35 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.FormerUsers;
+
+/// <summary>Lists and forgets the identities of removed users, whom single sign-on links to no other login.</summary>
+internal sealed class FormerUserOperations(CallerDirectory lookup, FormerUserStore store)
+{
+    public Task<Outcome<Page<FormerUserView>>> ListAsync(
+        Caller caller, string tenant, PageRequest page, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ReadAccess, tenant, cancellationToken).Validate(() => page.Fault)
+        .RunAsync<Page<FormerUserView>>(async found => !page.TryAfterNumber(out var after) ? PageRequest.InvalidAfter
+            : page.Of(
+                await store.ListAsync(found.Id, after, page.RowsToRead, cancellationToken), View,
+                static row => IdentityRules.Text(row.Id)));
+
+    public Task<Refusal?> ForgetAsync(
+        Caller caller, string tenant, string address, CancellationToken cancellationToken) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync(async found =>
+        {
+            using var audit = caller.Audit("sso.forget", found.Id, address);
+            var change = !MailAddressText.TrySplit(address, out var user, out var domain, out _)
+                ? DirectoryChange.NotFound
+                : await store.ForgetAsync(
+                    found.Id, $"{Folded.LocalPart(user)}@{Folded.Domain(domain)}", cancellationToken);
+            return Refusal.From(change, "former user", address);
+        });
+
+    private static FormerUserView View(FormerUser row) => new(
+        IdentityRules.Text(row.Id), row.Address, row.Subject, row.ExternalId, row.Removed,
+        row.Removed + FormerUserStore.Lifetime);
+}
