@@ -1,9 +1,11 @@
 using System.Text.Json;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Uploads;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
@@ -18,7 +20,7 @@ namespace MailCluster.Admin.Restores;
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
-    SecretProtector secrets, ILogger<RestoreJobs> log)
+    SecretProtector secrets, ClusterUpgrade upgrade, ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -52,11 +54,10 @@ internal sealed partial class RestoreJobs(
         var options =
             new WriteOptions(Authority.Trusted, isDryRun, secrets, CheckOf(denied)) { IsRestore = true };
         var directory = await DirectoryRestore.OpenAsync(engine, time, start, options, revives, cancellationToken);
-        if (denied is not null && !isDryRun && revives && start.Mailbox is null
-            && AccessTables.Any(table => start.Tenant.Settings.GetValueOrDefault(table) is [_, ..])
+        if (!isDryRun && revives && CheckNewTenant(start, denied) is { } refusal
             && await directory.FindTenantAsync(cancellationToken) is null)
         {
-            return denied;
+            return refusal;
         }
 
         var view = new RestoreView(
@@ -112,6 +113,16 @@ internal sealed partial class RestoreJobs(
             ? "a token that expires cannot restore it" : SettingChecks.FindProblem(table, row);
 
     private static string Text(RestoreView view) => JsonSerializer.Serialize(view, RestoreJson.Default.RestoreView);
+
+    /// <summary>A mailbox does not return without a required provider, because its password would work again.</summary>
+    private Refusal? CheckNewTenant(BackupStart start, Refusal? denied)
+    {
+        var providers = start.Tenant.Settings.GetValueOrDefault("login_provider") ?? [];
+        var needsAccess = start.Mailbox is null
+            ? AccessTables.Any(table => start.Tenant.Settings.GetValueOrDefault(table) is [_, ..])
+            : providers.Exists(static row => row.ContainsKey("is_required"));
+        return (needsAccess ? denied : null) ?? ProviderRules.RequireUpgrade(upgrade, providers);
+    }
 
     private string Explain(Exception failure)
     {

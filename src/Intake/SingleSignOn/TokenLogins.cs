@@ -65,16 +65,30 @@ internal sealed class TokenLogins(
                 : Refuse(answer.Refusal) with { IsExpired = answer.IsExpired };
         }
 
-        // A subject is unique only with its issuer, so that of another server neither links nor suffices.
-        if (answer.IsOfOtherServer)
+        if (answer.IsOfOtherIssuer)
         {
-            return await IsLinkedAsync(holder.Address, holder.Subject) ? await AdmitAsync(provider, holder, named)
-                : Refuse("the token of an issuer on another server needs the address and subject of a linked user");
+            return await AdmitByAddressAsync(provider, holder, mayLink: !answer.HasOtherKey);
         }
 
         return answer.FormerSubject is { } former && await IsLinkedAsync(named ?? holder.Address, former)
             ? await AdmitAsync(provider, holder with { Subject = former }, named)
             : await AdmitAsync(provider, holder, named);
+    }
+
+    /// <summary>A subject is unique only with its issuer, so that of a further issuer does not suffice.</summary>
+    private async ValueTask<SaslAnswer> AdmitByAddressAsync(LoginProvider provider, TokenHolder holder, bool mayLink)
+    {
+        var refusal = Refuse(
+            holder.AddressProblem ?? "the token of a further issuer needs the address and subject of a linked user");
+        if (holder.Address is not { } address
+            || await directory.FindLoginAsync(address, CancellationToken.None) is not { } user
+            || (user.ProviderSubject != holder.Subject && !mayLink))
+        {
+            return refusal;
+        }
+
+        var result = await AdmitAsync(provider, holder, address);
+        return result is SaslAnswer.Account { Identity: { } found } && found.Account != user.Id ? refusal : result;
     }
 
     private async ValueTask<bool> IsLinkedAsync(string? address, string subject) => address is not null

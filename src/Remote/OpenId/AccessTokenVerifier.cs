@@ -67,8 +67,12 @@ internal sealed class AccessTokenVerifier(
         (await issuers[issuer].Metadata.GetAsync().ConfigureAwait(false)).UserInfoEndpoint is [_, ..] endpoint
             ? await connection.GetUserAsync(endpoint, token).ConfigureAwait(false) : null;
 
-    private static string? ServerOf(string issuer) =>
-        ProviderConnection.ParseUrl(issuer)?.GetLeftPart(UriPartial.Authority);
+    /// <summary>
+    /// Some UserInfo endpoints accept whatever their issuer has signed, so they confirm only a JWT that differs from an
+    /// ID token. Authentik's access tokens differ by "azp", which counts only for an issuer that was added for them.
+    /// </summary>
+    private bool LooksLikeIdToken(Claims jwt, string? type) => !jwt.IsAccessToken(type)
+        && (jwt.Issuer != provider.Issuer ? jwt.Client is null : !jwt.Has("client_id") || jwt.Has("nonce"));
 
     /// <param name="unsigned">The claims of a JWT whose signature is not checked.</param>
     private async Task<ProviderAnswer> CheckOpaqueAsync(string token, Claims? unsigned)
@@ -80,9 +84,10 @@ internal sealed class AccessTokenVerifier(
         }
 
         // Some providers introspect ID tokens too, so the answer about a JWT must have a scope.
+        var isConfirmed = unsigned is null || claims.IsAccessToken(null);
         return FindFault(claims) ?? (!_audiences.Any(claims.IsFor) ? Refuse(TokenVerifier.OtherAudience)
-            : await AcceptAsync(token, provider.Issuer, claims, claims, unsigned is null || claims.IsAccessToken(null))
-                .ConfigureAwait(false));
+            : !isConfirmed && LooksLikeIdToken(unsigned!, TokenVerifier.Read(token)?.Typ) ? Refuse(Unconfirmed)
+            : await AcceptAsync(token, provider.Issuer, claims, claims, isConfirmed).ConfigureAwait(false));
     }
 
     private async ValueTask<ProviderAnswer> CheckSignedAsync(string token, Claims claims, string issuer)
@@ -96,17 +101,20 @@ internal sealed class AccessTokenVerifier(
         var isConfirmed = claims.IsAccessToken(jwt!.Typ) && !provider.AlwaysIntrospects;
         if (issuer != provider.Issuer)
         {
-            return await AcceptAsync(token, issuer, claims, null, isConfirmed).ConfigureAwait(false) with
-            {
-                IsOfOtherServer = ServerOf(issuer) != ServerOf(provider.Issuer) && await MainIssuer
-                    .FindFaultAsync(jwt, _audiences, reloadsKeys: false).ConfigureAwait(false) is not null,
-            };
+            return LooksLikeIdToken(claims, jwt.Typ) ? Refuse(Unconfirmed)
+                : await AcceptAsync(token, issuer, claims, null, isConfirmed).ConfigureAwait(false) with
+                {
+                    IsOfOtherIssuer = true,
+                    HasOtherKey = await MainIssuer.FindFaultAsync(jwt, _audiences, reloadsKeys: false)
+                        .ConfigureAwait(false) is not null,
+                };
         }
 
         var more = (isConfirmed && claims.Has(SubjectClaim)) || provider.ClientSecret is null
             ? null : (await IntrospectAsync(token).ConfigureAwait(false)).Answer;
         return more switch
         {
+            _ when more?.IsAccessToken(null) != true && LooksLikeIdToken(claims, jwt.Typ) => Refuse(Unconfirmed),
             null => null,
             _ when more.Flag("active") != true => isConfirmed ? LacksSubject() : Refuse(Unconfirmed),
             _ when more.Has("sub") && claims.Has("sub") && more.Text("sub") != claims.Text("sub") =>

@@ -47,8 +47,10 @@ internal sealed record ProviderAnswer(TokenHolder? Holder, string? Refusal = nul
     /// <summary>The subject that such a token had before the provider got a subject claim for access tokens.</summary>
     public string? FormerSubject { get; init; }
 
-    /// <summary>The token's issuer has neither the server nor the key of the main one.</summary>
-    public bool IsOfOtherServer { get; init; }
+    public bool IsOfOtherIssuer { get; init; }
+
+    /// <summary>The token was signed with a key that the main issuer does not publish.</summary>
+    public bool HasOtherKey { get; init; }
 
     public static ProviderAnswer Refuse(string why) => new(null, why);
 }

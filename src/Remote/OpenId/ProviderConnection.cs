@@ -108,7 +108,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
             .Take(provider.ClientSecret is null ? 1 : int.MaxValue))
         {
             using var request = RequestOf(url, new(form) { ["client_id"] = provider.ClientId }, style);
-            var reply = await SendAsync(request).ConfigureAwait(false);
+            var reply = await SendAsync(request, isRepeatable: !form.ContainsKey("code")).ConfigureAwait(false);
             var answer = Claims.Parse(reply.Body);
             var error = ProviderError.Read(
                 answer, provider.ClientSecret, Uri.EscapeDataString(provider.ClientSecret ?? ""),
@@ -176,7 +176,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
         : provider.Tenant is not null && guard.FindObstacle(url) is { } obstacle
             ? throw new ProviderException($"{url} is not allowed. {obstacle}") : url;
 
-    private async Task<Reply> SendAsync(HttpRequestMessage request)
+    private async Task<Reply> SendAsync(HttpRequestMessage request, bool isRepeatable = true)
     {
         try
         {
@@ -185,7 +185,10 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
                 throw new ProviderException("Too many requests are waiting for the provider.");
             }
 
-            using var response = await SendWithRetriesAsync(request).ConfigureAwait(false);
+            // A code must not be used twice (RFC 6749 §4.1.2), so it gets a new connection instead of retries.
+            using var unpooled = isRepeatable ? null : Open(guard, provider);
+            using var response = await (unpooled?.SendAsync(request) ?? SendWithRetriesAsync(request))
+                .ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
             return new(
                 request.RequestUri!, (int)response.StatusCode, body, response.Headers.Location,
@@ -207,10 +210,11 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
 
     /// <summary>
     /// A server may close a pooled connection just as it is used again. HttpClient then repeats only a request without
-    /// a body. Repeating a form is safe, because the provider redeems a code only once.
+    /// a body. All tries share one timeout.
     /// </summary>
     private async Task<HttpResponseMessage> SendWithRetriesAsync(HttpRequestMessage request)
     {
+        using var deadline = guard.StartTimeout();
         for (var tries = 1; tries < TriesMax && request.Content is not null; tries++)
         {
             // The copy is not disposed, because the original owns the content.
@@ -218,7 +222,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
             copy.Headers.Authorization = request.Headers.Authorization;
             try
             {
-                return await _http.Value.SendAsync(copy).ConfigureAwait(false);
+                return await _http.Value.SendAsync(copy, deadline.Token).ConfigureAwait(false);
             }
             catch (HttpRequestException failure) when (failure is
             { HttpRequestError: HttpRequestError.ResponseEnded or HttpRequestError.Unknown })
@@ -227,7 +231,7 @@ internal sealed class ProviderConnection(LoginProvider provider, GuardedHttp gua
             }
         }
 
-        return await _http.Value.SendAsync(request).ConfigureAwait(false);
+        return await _http.Value.SendAsync(request, deadline.Token).ConfigureAwait(false);
     }
 
     private sealed record Reply(Uri Url, int Status, byte[] Body, Uri? Location, bool IsPage);

@@ -51,6 +51,8 @@ internal sealed class GuardedHttp(
         Timeout = options.Timeout,
     };
 
+    public CancellationTokenSource StartTimeout() => new(options.Timeout, time);
+
     /// <summary>Describes a failure without quoting the server.</summary>
     public static string Describe(HttpRequestException failure) => failure switch
     {

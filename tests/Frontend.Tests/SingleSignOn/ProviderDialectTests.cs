@@ -133,6 +133,61 @@ public sealed class ProviderDialectTests(SqliteSignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_code_is_not_sent_again_if_its_connection_is_closed()
+    {
+        _provider.Intercept = http =>
+        {
+            if (http.Request.Path == "/token")
+            {
+                http.Abort();
+            }
+
+            return Task.FromResult(http.Request.Path == "/token");
+        };
+
+        Assert.NotEqual("PASSED", await TestAsync());
+        Assert.Single(_provider.Requests, path => path == "/token");
+    }
+
+    [Theory]
+    [InlineData("--audience mail", false)]
+    [InlineData("--audience mail", true)]
+    [InlineData("--always-introspect on", true)]
+    public async Task An_ID_token_is_refused_even_if_the_provider_accepts_it(string options, bool introspects)
+    {
+        _provider.ChangeDiscovery = document => _ = introspects || document.Remove("introspection_endpoint");
+        await SetAsync($"{options} --other-issuer ISSUER/other/");
+        foreach (var (claims, isAccepted) in ((string, bool)[])
+        [
+            ("'azp':'mail'", false), ("'client_id':'mail','nonce':'n'", false), ("'iss':'ISSUER/other/'", false),
+            ("'client_id':'mail'", true),
+        ])
+        {
+            var token = WithUser(Fill($"{{'scope':null,{claims}}}"));
+            _provider.Answers[token] = _provider.ClaimsOf(Ann, Fill("{'active':true,'scope':null,'client_id':'mail'}"));
+            await ExpectAsync(isAccepted ? "OK" : "not an access token", token);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_same_subject_at_a_further_issuer_on_the_same_server_is_another_person(bool sharesKey)
+    {
+        var signer = sharesKey ? _provider : _second;
+        _provider.ChangeDiscovery = document => document["jwks_uri"] =
+            $"{((string?)document["issuer"] == _provider.Issuer ? _provider : signer).Issuer}/keys";
+        await SetAsync("--other-issuer ISSUER/other/");
+        var claims = Fill("{'iss':'ISSUER/other/','sub':'id of ANN'}");
+
+        await ExpectAsync(sharesKey ? "OK" : "of a linked user", signer.TokenOf(Ann, claims));
+        await ExpectAsync("OK", _provider.TokenOf(Ann));
+        await ExpectAsync("OK", signer.TokenOf(Ann, claims));
+        await ExpectAsync("of a linked user", signer.TokenOf(Bob, claims));
+        await ExpectAsync("of a linked user", signer.TokenOf("somebody@far.test", claims));
+    }
+
+    [Fact]
     public async Task An_issuer_on_another_server_links_nobody_and_gets_only_its_own_tokens()
     {
         await SetAsync("--other-issuer SECOND");

@@ -3,11 +3,13 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Restores;
 using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Tokens;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Backups;
 using MailCluster.Storage.Transfers;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -48,13 +50,14 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
     {
         var (d, file) = (await node.AddTenantAsync(), Path.Combine(node.Running.DataDirectory, "brief-token"));
         await File.WriteAllTextAsync(file, (await node.RunAsync($"token add {d} --expires 1d")).Output, Cancelled);
-        var plain = await node.AddTenantAsync();
+        var (plain, strict) = (await node.AddTenantAsync(), await node.AddTenantAsync());
+        await node.SetAsync(strict, new("https://id.far.test", "console", Required: true));
         await node.OkAsync($"admin add boss@{d} --tenant {d} --password", ManagedNode.Password);
         await node.OkAsync($"token add lasting --tenant {d}");
         await node.SetAsync(d, new("https://id.far.test", "console"));
         string[][] sources = [await node.BackUpAsync(), ["--backup", ManagedNode.BackupName]];
         Assert.False(await IsRefusedAsync(["tenant", "restore-backup", d, .. sources[0]]));
-        foreach (var tenant in (string[])[d, plain])
+        foreach (var tenant in (string[])[d, plain, strict])
         {
             await node.OkAsync($"domain remove {tenant} --with-users");
             await node.OkAsync($"tenant remove {tenant}");
@@ -67,6 +70,7 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
         }
 
         Assert.False(await IsRefusedAsync(["tenant", "restore-backup", plain, .. sources[0]]));
+        Assert.True(await IsRefusedAsync(["mailbox", "restore-backup", $"ann@{strict}", .. sources[0]]));
         Assert.False(await IsRefusedAsync(["mailbox", "restore-backup", $"ann@{d}", .. sources[0]]));
         (await node.LogInAsync($"ann@{d}")).Dispose();
         Assert.DoesNotContain("boss@", await node.OkAsync($"admin list --tenant {d}"), StringComparison.Ordinal);
@@ -89,9 +93,11 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
         var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
         var (providers, plain) = (Create<ProviderOperations>(), new ProviderRequest("https://id.far.test", "console"));
         var entry = new SettingsEntry(new SavedSettings { ["login_provider"] = [new() { ["allowed_clients"] = "a" }] });
+        var removed = new BackupStart("", 1, new(0, $"removed.{d}", entry.Tables, []), null, 0);
 
         Refusal?[] refusals =
         [
+            (await Create<RestoreJobs>().BeginAsync(Caller.Host, "b", removed, true, false, Cancelled)).Refusal,
             (await Create<TokenOperations>().AddAsync(Caller.Host, new("scim", d, "scim"), Cancelled)).Refusal,
             (await providers.SetAsync(Caller.Host, d, plain with { AllowedClients = ["a"] }, Cancelled)).Refusal,
             (await Create<SettingsImportOperations>().ImportAsync(Caller.Host, d, new([entry], [d]), Cancelled))
