@@ -14,8 +14,16 @@ namespace MailCluster.Web.Sessions;
 internal sealed class LoginAttempts(
     SourceLimits limits, AdministratorStore administrators, FailedLogins failedLogins, TimeProvider time)
 {
+    /// <summary>
+    /// A failure is counted only after its slow hash. Without this limit, one client could take all slots of
+    /// <see cref="AdministratorPasswords"/> before its first failure counts.
+    /// </summary>
+    public const int ChecksPerSource = 8;
+
     private static readonly Refusal TooMany = new(
         RefusalKind.Busy, "Too many failed logins", "Wait a few minutes, and then try again.");
+
+    private readonly Actors.Runtime.KeyedSlots<SourceKey> _checks = new(ChecksPerSource);
 
     /// <summary>Returns false if the credentials could not be checked.</summary>
     public static bool IsWrong(Refusal refusal) => refusal.Kind is not (RefusalKind.Busy or RefusalKind.Unavailable);
@@ -91,15 +99,27 @@ internal sealed class LoginAttempts(
         var verdicts = await JudgeAsync(keys, source);
         if (verdicts.Max(static verdict => verdict.Delay) is var delay && delay > TimeSpan.Zero)
         {
-            // Parallel attempts may reach the limit during the delay.
             await Task.Delay(delay, time, visit.Http.RequestAborted);
-            verdicts = await JudgeAsync(keys, source);
+        }
+        else if (verdicts.Any(static verdict => verdict.IsRefused))
+        {
+            return Refuse(visit, name);
         }
 
+        return await _checks.RunAsync(
+            source, () => CheckAsync(visit, name, keys, failure, check), visit.Http.RequestAborted);
+    }
+
+    private async Task<Outcome<T>> CheckAsync<T>(
+        Visit visit, string name, LogonName[] keys, string failure, Func<Task<Outcome<T>>> check)
+        where T : class
+    {
+        // Parallel attempts may have reached the limit during the wait.
+        var source = SourceOf(visit);
+        var verdicts = await JudgeAsync(keys, source);
         if (verdicts.Any(static verdict => verdict.IsRefused))
         {
-            Trace(visit, name, "too many logins have failed before");
-            return TooMany;
+            return Refuse(visit, name);
         }
 
         var isFailure = true;
@@ -132,6 +152,12 @@ internal sealed class LoginAttempts(
 
     private Task<LogonVerdict[]> JudgeAsync(LogonName[] keys, SourceKey source) =>
         Task.WhenAll(keys.Select(key => limits.Logons.JudgeAsync(key, source).AsTask()));
+
+    private Refusal Refuse(Visit visit, string name)
+    {
+        Trace(visit, name, "too many logins have failed before");
+        return TooMany;
+    }
 
     private void Trace(Visit visit, string name, string reason) =>
         failedLogins.Add("console", visit.Client.ToString(), name, reason);

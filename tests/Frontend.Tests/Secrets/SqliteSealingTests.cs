@@ -1,14 +1,27 @@
 using System.Diagnostics;
+using System.Net;
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Limits;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+using MailCluster.Web.Sessions;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Secrets;
 
-public sealed class SqliteSealingNode() : SealingNode(isCluster: false);
+public sealed class SqliteSealingNode() : SealingNode(isCluster: false)
+{
+    protected override void Configure(Dictionary<string, string> settings)
+    {
+        base.Configure(settings);
+        (settings["Accounts:MaxLogonFailuresPerSource"], settings["Accounts:MaxLogonDelay"]) = ("4", "00:00:00");
+    }
+}
 
 public sealed class SqliteSealingTests(SqliteSealingNode node) : SealingSuite(node), IClassFixture<SqliteSealingNode>
 {
@@ -39,6 +52,26 @@ public sealed class SqliteSealingTests(SqliteSealingNode node) : SealingSuite(no
         Assert.Null((await Node.Service<Authenticator>().VerifyAsync($"ann@{other}", Password, Cancelled)).Refusal);
         taken.ForEach(passwords.Leave);
         Assert.Null((await VerifyAsync("ann", Password)).Refusal);
+    }
+
+    [Fact]
+    public async Task Simultaneous_console_logins_of_one_client_wait_until_its_failures_are_counted()
+    {
+        var attempts = new LoginAttempts(
+            Node.Service<SourceLimits>(), Node.Service<AdministratorStore>(), Node.Service<FailedLogins>(),
+            TimeProvider.System);
+        var slow = new TaskCompletionSource<Outcome<string>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var many = Task.WhenAll(Enumerable.Range(0, 48).Select(_ => TryAsync("127.0.0.2", slow.Task)));
+
+        Assert.Null((await TryAsync("127.0.0.3", Task.FromResult<Outcome<string>>("right"))).Refusal);
+        slow.SetResult(Authenticator.Wrong);
+
+        Assert.InRange(
+            (await many).Count(one => one.Refusal == Authenticator.Wrong), 4, 2 * LoginAttempts.ChecksPerSource);
+
+        Task<Outcome<string>> TryAsync(string client, Task<Outcome<string>> check) => attempts.RunAsync(
+            new(new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(client) } }, "/login"),
+            $"ann@{Domain}", () => check);
     }
 
     [Fact]
