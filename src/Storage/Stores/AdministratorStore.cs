@@ -104,7 +104,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         engine.WriteAsync(session => SetKeysAsync(session, id, keys), cancellationToken);
 
     /// <summary>Stores new keys of the same password, and keeps its sessions.</summary>
-    /// <returns>False if the password has changed since the row was read.</returns>
+    /// <returns>False if the password has changed since the row was read, or the tenant is moving here.</returns>
     public Task<bool> RaiseAsync(AdministratorRow row, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.WriteAsync(
             async session =>
@@ -117,6 +117,14 @@ internal sealed class AdministratorStore(ISqlEngine engine)
                 {
                     // A simultaneous login has derived the same keys.
                     return current is not null && SessionStamps.Of(current.Keys) == SessionStamps.Of(keys);
+                }
+
+                // A move would take the new keys for a change made here, and no longer carry a removal or a password.
+                if (row.Tenant is { } tenant && await session.NumberAsync(
+                    "SELECT 1 FROM user_move m JOIN account a ON a.id = m.mailbox "
+                    + "WHERE m.state IN (1, 2) AND a.tenant = $1 LIMIT 1", tenant.Value).ConfigureAwait(false) == 1)
+                {
+                    return false;
                 }
 
                 await SessionStamps.RenewAsync(session, -row.Id, old, keys).ConfigureAwait(false);

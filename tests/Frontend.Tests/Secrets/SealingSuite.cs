@@ -134,6 +134,23 @@ public abstract class SealingSuite(SealingNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_count_of_an_administrator_is_raised_only_after_the_tenant_has_moved_here()
+    {
+        var administrators = node.Service<AdministratorStore>();
+        await node.OkAsync($"admin add boss@{Domain} --tenant {Domain} --password", Password);
+        var boss = (await administrators.FindAsync($"boss@{Domain}", Cancelled))!.Id;
+        await administrators.SetKeysAsync(boss, PasswordHasher.Hash(Password, 4096), Cancelled);
+        foreach (var (command, count) in ((string, int)[])[("hold", 4096), ("finish", 5000)])
+        {
+            await node.OkAsync($"move {command} ann@{Domain}");
+
+            await AssertValidAsync([await OpenSessionAsync("boss")]);
+
+            Assert.Equal(count, (await administrators.FindAsync(boss, Cancelled))!.Keys.Iterations);
+        }
+    }
+
+    [Fact]
     public async Task An_unreadable_password_is_not_called_wrong_and_can_be_replaced()
     {
         await node.OkAsync("passwords seal");
