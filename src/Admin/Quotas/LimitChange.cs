@@ -44,7 +44,7 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
             Apply(old.Storage, asked.Storage is not null, _storage),
             isWhole || asked.Warning is not null ? old.Warning.With(Party.Host, level, _warning) : old.Warning,
             Apply(old.Retention, asked.Retention is not null, _retention));
-        if (!mayShorten && now.Retention.InForce.Allowance is var days && days < old.Retention.InForce.Allowance)
+        if (!mayShorten && Shortened(old.Retention, now.Retention) is { } days)
         {
             Refusal ??= Refusal.Conflict(
                 QuotaOperations.ShorterRetention,
@@ -69,6 +69,11 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
     private static string Describe(PartyLimit limit, PartyValue value) => limit.IsRetention
         ? $"{value.Party.Name()}'s retention time ({(value.Value < 0 ? "none" : $"{value.Value} days")})"
         : $"{value.Party.Name()}'s storage quota ({(value.Value < 0 ? "none" : StorageText.Size(value.Allowance))})";
+
+    /// <summary>The host's time also caps the mailboxes that the tenant has exempted from a shorter one.</summary>
+    private long? Shortened(PartyLimit old, PartyLimit now) =>
+        now.InForce.Allowance < old.InForce.Allowance ? now.InForce.Value
+        : level != LimitLevel.Mailbox && now.OfHost.Allowance < old.OfHost.Allowance ? now.OfHost.Value : null;
 
     private PartyLimit Apply(PartyLimit old, bool isNamed, long? value)
     {

@@ -55,8 +55,14 @@ internal readonly record struct PartyLimit(
         var cleared = With(Party.Tenant, level, null);
 
         // A retention time of the tenant that is not in the way may be an exemption.
-        return IsRetention ? cleared.InForce.Allowance > InForce.Allowance ? cleared : this
-            : cleared.InForce.Party == Party.Tenant ? With(Party.Tenant, level, At(Party.Host, level)) : cleared;
+        if (IsRetention && cleared.InForce.Allowance <= InForce.Allowance)
+        {
+            return this;
+        }
+
+        // The tenant's value for the domain would apply instead: a quota now, a time once the host removes its own.
+        var isException = IsRetention ? OwnDomain > 0 && OwnDomain < OwnMailbox : cleared.InForce.Party == Party.Tenant;
+        return isException ? With(Party.Tenant, level, At(Party.Host, level)) : cleared;
     }
 }
 

@@ -92,6 +92,9 @@ internal sealed record DeclaredTable(string Name, OwnerKind Owner, string OwnerC
     /// <summary>The values work only together, so none is added to an owner who has different ones.</summary>
     public bool IsIndivisible { get; init; }
 
+    /// <summary>Takes the present and the saved row. If true, an import treats the present values as missing.</summary>
+    public Func<SavedRow, SavedRow, bool>? IsPlaceholder { get; init; }
+
     /// <summary>A statement that updates derived data after rows were added for owner $1.</summary>
     public string? AfterCopy { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
@@ -132,13 +133,24 @@ internal static class DirectoryFeatures
         },
     ];
 
+    /// <summary>users.csv has the host's quota, which a tenant's import stores as the tenant's.</summary>
     private static DeclaredTable OwnQuota(OwnerKind owner) => OwnRow(
         owner, Authority.Tenant,
-        Number("own_storage_octets", MailboxLimits.None, MailboxLimits.StorageOctetsMax).OrNull());
+        Number("own_storage_octets", MailboxLimits.None, MailboxLimits.StorageOctetsMax).OrNull()) with
+    {
+        IsPlaceholder = static (present, saved) => QuotaIn(present, "own_storage_octets") is var quota
+            && quota == QuotaIn(saved, "storage_octets") && QuotaIn(saved, "own_storage_octets") < quota,
+    };
 
-    /// <summary>It must not be imported without the host's exemptions, which need trust.</summary>
+    private static long? QuotaIn(SavedRow row, string column) =>
+        !long.TryParse(row.GetValueOrDefault(column), CultureInfo.InvariantCulture, out var octets) ? null
+        : octets < 0 ? long.MaxValue : octets;
+
+    /// <summary>
+    /// A domain's time must not come without the host's exemptions, which need trust. A user's may be an exemption.
+    /// </summary>
     private static DeclaredTable OwnRetention(OwnerKind owner) => OwnRow(
-        owner, Authority.Trusted,
+        owner, owner == OwnerKind.User ? Authority.Tenant : Authority.Trusted,
         Number("own_retention_days", MailboxLimits.None, MailboxLimits.RetentionDaysMax).OrNull());
 
     /// <summary>A limit can exceed the inherited one, and a retention time deletes mail.</summary>

@@ -261,7 +261,7 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
         var where = table.Where
             + string.Concat(copied.Keys.Select(static (key, index) => Invariant($" AND {key.Name} = ${index + 2}")));
         var found = await SettingsReader.ListAsync(session, copied, null, where, keys).ConfigureAwait(false);
-        var present = found.FirstOrDefault() ?? [];
+        var present = found.FirstOrDefault(one => gate is null || table.IsPlaceholder?.Invoke(one, row) != true) ?? [];
         if (Array.Exists(withheld, column => !column.IsCounter && !present.ContainsKey(column.Name)))
         {
             Note(copied.Feature, NoSecrets);

@@ -61,7 +61,8 @@ internal sealed class PartyOracle
         {
             var (own, before) = (this["tenant", place, what], InForce(place, what));
             this["tenant", place, what] = null;
-            this["tenant", place, what] = what == "retention" ? InForce(place, what) > before ? null : own
+            var exemption = this["tenant", "domain", what] < own ? value : null;
+            this["tenant", place, what] = what == "retention" ? InForce(place, what) > before ? exemption : own
                 : InForce(place, what) < value ? value : null;
         }
 

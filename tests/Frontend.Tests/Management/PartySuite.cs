@@ -89,6 +89,44 @@ public abstract class PartySuite(SignOnNode node, int seed)
     }
 
     [Fact]
+    public async Task A_tenants_import_of_its_export_keeps_the_lower_quota_and_its_exemption_from_retention()
+    {
+        var (d, path) = (await node.AddTenantAsync(), node.NewPath());
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await RunAsync($"quota set ann@{d} --storage 5G", $"quota set bob@{d} --storage 5G");
+
+        await RunAsync(
+            tenant, $"quota set {d} --retention 30", $"quota set ann@{d} --storage 1G --retention none",
+            $"export tenant {d} {path}", $"user remove ann@{d}", $"user remove bob@{d}");
+
+        // Only the host can upload mail.
+        Directory.GetDirectories(path).Where(one => Path.GetFileName(one) != "settings").ToList()
+            .ForEach(one => Directory.Delete(one, recursive: true));
+        await RunAsync(tenant, $"import export {path} --tenant {d}");
+
+        Assert.Equal(1L << 30, await LimitAsync(tenant, $"ann@{d}", "storage"));
+        Assert.Equal(5L << 30, await LimitAsync(tenant, $"bob@{d}", "storage"));
+        Assert.Null(await LimitAsync(tenant, $"ann@{d}", "retention"));
+        await RunAsync(tenant, $"quota set ann@{d} --storage 5G", $"import export {path} --tenant {d}");
+        Assert.Equal(5L << 30, await LimitAsync(tenant, $"ann@{d}", "storage"));
+    }
+
+    [Fact]
+    public async Task A_tenants_exemption_outlasts_a_longer_time_of_the_host_and_a_form_asks_before_capping_it()
+    {
+        var d = await node.AddTenantAsync();
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        await RunAsync(tenant, $"quota set {d} --retention 30", $"quota set ann@{d} --retention 100");
+
+        await RunAsync($"quota set ann@{d} --retention 365", $"quota set ann@{d} --retention inherit");
+        var question = await node.Service<QuotaOperations>()
+            .ReplaceAsync(Caller.Host, QuotaLevel.Domain, d, new(null, null, "60"), mayShorten: false, Cancelled);
+
+        Assert.Equal(QuotaOperations.ShorterRetention, question?.Title);
+        Assert.Equal(365, await LimitAsync(tenant, $"ann@{d}", "retention"));
+    }
+
+    [Fact]
     public async Task Rows_as_the_previous_version_writes_them_keep_their_values_in_force()
     {
         var d = await node.AddTenantAsync();
@@ -132,6 +170,17 @@ public abstract class PartySuite(SignOnNode node, int seed)
     }
 
     private static void Has(string text, string output) => Assert.Contains(text, output, StringComparison.Ordinal);
+
+    private static async Task<long?> LimitAsync(PartyClient by, string user, string what) =>
+        (long?)(await by.GetAsync($"quotas/mailboxes/{user}"))[what]!["value"];
+
+    private static async Task RunAsync(PartyClient by, params string[] lines)
+    {
+        foreach (var line in lines)
+        {
+            Assert.True(await by.RunAsync(line), by.Output);
+        }
+    }
 
     private async Task RunAsync(params string[] lines)
     {
