@@ -15,7 +15,7 @@ internal static class CommandOverview
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit", "complaint", "webhook"]),
         ("Administrators", ["admin", "token", "second-factor", "sso", "password-rule"]),
-        ("Storage", ["backup", "restore", "restores", "store", "master-key"]),
+        ("Storage", ["backup", "restore", "restores", "store", "master-key", "passwords"]),
         ("Tools", ["conformance", "load", "version", "licenses", "completion"]),
     ];
 

@@ -23,7 +23,8 @@ internal sealed class SettingsImportOperations(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
         if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import)
-            ?? RequireUpgrade(upgrade, RowsOf(import))) is { } refusal)
+            ?? RequireUpgrade(upgrade, RowsOf(import))
+            ?? ImportedIds.RequireUpgrade(upgrade, import.Entries)) is { } refusal)
         {
             return refusal;
         }

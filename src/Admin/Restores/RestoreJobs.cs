@@ -60,6 +60,12 @@ internal sealed partial class RestoreJobs(
             return refusal;
         }
 
+        if (revives && !directory.IsSameStore
+            && ImportedIds.RequireUpgrade(upgrade, [new(start.Tenant.Settings)]) is { } upgrading)
+        {
+            return upgrading;
+        }
+
         var view = new RestoreView(
             0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
         using var audit = caller.Audit(

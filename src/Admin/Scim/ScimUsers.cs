@@ -137,7 +137,7 @@ internal sealed class ScimUsers(
         using var audit = AuditScope.Empty(caller.Actor);
         var outcome = await writer.ChangeAsync(
             account, (user, wanted), ScimUser.ActiveIn(changes), renamed?.Value, audit, cancel);
-        return ReplyTo(outcome, wanted);
+        return outcome == ScimOutcome.Namesake ? ScimReply.Of(user.RefuseNamesake()) : ReplyTo(outcome, wanted);
     }
 
     private async Task DeactivateAsync(ScimRequest request, long id)

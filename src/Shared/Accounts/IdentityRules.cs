@@ -14,6 +14,9 @@ internal static class IdentityRules
     /// </summary>
     public static readonly TimeSpan Backdating = TimeSpan.FromMinutes(5);
 
+    /// <summary>Another external id this soon after a reactivation shows that the provider meant a namesake.</summary>
+    public static readonly TimeSpan Probation = TimeSpan.FromHours(1);
+
     /// <summary>The lifetime that is assumed for a token without the claim "iat".</summary>
     private static readonly TimeSpan s_assumedLifetime = TimeSpan.FromDays(1);
 

@@ -44,11 +44,14 @@ internal sealed record ScimUser(long Id, string? UserName, bool IsActive)
             ExternalId = changed.ExternalId ?? (IsSuspended || !changed.IsActive ? ExternalId : null),
             IsNameReleased = changed.IsNameReleased && (IsActive || !changed.IsActive),
         };
-        return error ?? (!IsSuspended || ExternalId is null || changed.ExternalId == ExternalId ? null : new(
-            409, "uniqueness",
-            $"{UserName} is a suspended user with another externalId. For a new person, rename or remove that user. "
-            + "For the same person, run \"sso unlink\"."));
+        return error ?? (!IsSuspended || ExternalId is null || changed.ExternalId == ExternalId ? null
+            : RefuseNamesake());
     }
+
+    public ScimError RefuseNamesake() => new(
+        409, "uniqueness",
+        $"{UserName} is a suspended user with another externalId. For a new person, rename or remove that user. "
+        + "For the same person, run \"sso unlink\".");
 
     /// <summary>The display name follows the other names unless it was chosen.</summary>
     /// <returns>The first error, or null.</returns>

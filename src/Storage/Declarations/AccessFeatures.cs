@@ -112,7 +112,8 @@ internal static class AccessFeatures
             "SCIM attributes",
             OwnRow(
                 OwnerKind.User, Authority.Tenant, Text("external_id").OrNull(), Text("given_name").OrNull(),
-                Text("family_name").OrNull(), Flag("name_released").Or(0)))
+                Text("family_name").OrNull(), Flag("name_released").Or(0)),
+            OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("reactivated", "it matters only for an hour")))
         {
             Conversion = Conversions.Scim,
         },

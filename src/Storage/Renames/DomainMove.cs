@@ -84,7 +84,9 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
     /// <param name="ofAccount">The value for account.tenant, which is negative for removed users.</param>
     private static async ValueTask SetTenantAsync(ISqlSession session, long[] ids, TenantId tenant, long ofAccount)
     {
-        // The triggers of the first statement move the usage, and lock the rows in the order in which commits do.
+        _ = await session.RunAsync(TokenStore.RemoveStoppedOfMoving, ids, ofAccount).ConfigureAwait(false);
+
+        // The triggers of this statement move the usage, and lock the rows in the order in which commits do.
         // A user who changes tenants leaves the old tenant's directory and login provider, and is no master user.
         _ = await session.RunAsync(
             "UPDATE account SET tenant = $2, directory_key = CASE WHEN tenant = $2 THEN directory_key END, "

@@ -46,15 +46,24 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
 
     /// <summary>Voids the tokens again, because the thief may have renewed one at the provider meanwhile.</summary>
     /// <returns>NotFound also if a tenant tries to release an account that the host has contained.</returns>
-    public Task<DirectoryChange> ReleaseAsync(AccountRecord user, bool byHost, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
+    public async Task<DirectoryChange> ReleaseAsync(
+        AccountRecord user, bool byHost, CancellationToken cancellationToken)
+    {
+        // Tokens are dated in whole seconds, so a release in the second of the containment would admit a stolen one.
+        if (user.IsContained && user.VoidBefore?.ToUnixTimeSeconds() >= time.GetUtcNow().ToUnixTimeSeconds())
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System, cancellationToken).ConfigureAwait(false);
+        }
+
+        return await engine.ChangeAsync(
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             session => session.ChangeRowAsync(
                 "UPDATE account SET contained = 0, void_before = CASE WHEN contained = 0 THEN void_before ELSE $4 END "
                 + "WHERE id = $1 AND tenant = $2 AND contained <= $3",
                 user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant,
                 time.GetUtcNow().ToUnixTimeMilliseconds()),
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Lists outbound mail that the user has sent, forwarded or set up, in the order of the ids.</summary>
     public async Task<ImmutableArray<SpoolRow>> ListQueuedAsync(

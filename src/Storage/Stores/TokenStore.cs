@@ -34,6 +34,11 @@ internal sealed class TokenStore(ISqlEngine engine)
     public const string RemoveStopped =
         $"DELETE FROM api_token WHERE digest IN (SELECT k.digest FROM {WithMakers}WHERE a.id = $1 AND {IsStopped})";
 
+    /// <summary>Does the same for the accounts in the array $1, before they move to the tenant $2.</summary>
+    public const string RemoveStoppedOfMoving =
+        $"DELETE FROM api_token WHERE digest IN (SELECT k.digest FROM {WithMakers}WHERE k.tenant IN "
+        + $"(SELECT tenant FROM account WHERE id = ANY ($1) AND tenant <> $2) AND u.id + 0 = ANY ($1) AND {IsStopped})";
+
     /// <summary>A token of 0.7.0 names only its direct creator.</summary>
     private const string WithMakers =
         "api_token k LEFT JOIN administrator a ON a.tenant = k.tenant AND a.name = coalesce(k.maker, k.created_by) "

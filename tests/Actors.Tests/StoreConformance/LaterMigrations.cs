@@ -99,7 +99,8 @@ internal static class LaterMigrations
     private const string UndoIdentities =
         "DROP TABLE former_user; DROP INDEX account_permanent_id; DROP INDEX tenant_permanent_id; "
         + "ALTER TABLE tenant DROP COLUMN permanent_id; ALTER TABLE account DROP COLUMN permanent_id; "
-        + "ALTER TABLE account DROP COLUMN void_before; ALTER TABLE account DROP COLUMN name_released; ";
+        + "ALTER TABLE account DROP COLUMN void_before; ALTER TABLE account DROP COLUMN name_released; "
+        + "ALTER TABLE account DROP COLUMN reactivated; ";
 
     private const string UndoSingleSignOn =
         "DROP TABLE login_provider; DROP INDEX account_provider_subject; DROP INDEX account_external_id; "

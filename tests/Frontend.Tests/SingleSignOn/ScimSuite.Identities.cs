@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Cluster;
+using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
@@ -6,7 +8,9 @@ using MailCluster.Admin.SecondFactors;
 using MailCluster.Admin.Tokens;
 using MailCluster.Admin.Users;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Stores;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 using static MailCluster.Frontend.Tests.Import.TenantMove;
 
@@ -22,6 +26,7 @@ public abstract partial class ScimSuite
     [Theory]
     [InlineData("user suspend ann@#", "user suspend ann@# --undo", false)]
     [InlineData("user contain ann@#", "user contain ann@# --undo", true)]
+    [InlineData("user contain ann@#", "user contain ann@# --undo;tenant add to.#;domain move # to.#", true)]
     [InlineData("user remove ann@#", "user restore ann@#", false)]
     [InlineData("user rename ann@# lee@# --no-alias;user add ann@#;user remove lee@#", "user restore lee@#", false)]
     [InlineData("domain rename # new.#;user suspend ann@new.#", "user suspend ann@new.# --undo", false)]
@@ -148,6 +153,37 @@ public abstract partial class ScimSuite
         await ReplaceAsync(200, await IdOfAsync("ann"), "'externalId':'second','active':true");
     }
 
+    [Theory]
+    [InlineData(0, 409)]
+    [InlineData(61, 200)]
+    public async Task Another_external_id_soon_after_a_reactivation_undoes_it(int minutes, int status)
+    {
+        var id = await IdOfAsync("ann");
+        await ReplaceAsync(200, id, "'externalId':'first','active':false");
+        await ReplaceAsync(200, id, "'active':true");
+        await node.SqlAsync(
+            $"UPDATE account SET reactivated = reactivated - {minutes * 60_000} WHERE {OfTenant}", _domain);
+
+        await SendAsync(status, $"PUT Users/{id}", "{'userName':'ann@D','externalId':'second','active':true}");
+
+        Assert.Equal(status == 200, (bool)(await SendAsync(200, $"GET Users/{id}"))["active"]!);
+    }
+
+    [Theory]
+    [InlineData("external_id", "The cluster is being upgraded")]
+    [InlineData("display_name", null)]
+    public async Task Ids_that_a_provider_knows_are_not_imported_beside_an_old_node(string column, string? refusal)
+    {
+        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
+        var imports = ActivatorUtilities.CreateInstance<SettingsImportOperations>(
+            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
+        var import = new SettingsImport(
+            [new(new() { ["account"] = [new() { ["permanent_id"] = "5", [column] = "x" }] }, _domain, "ann")], [],
+            DryRun: true);
+
+        Assert.Equal(refusal, (await imports.ImportAsync(Caller.Host, _domain, import, Cancelled)).Refusal?.Title);
+    }
+
     [Fact]
     public async Task A_returning_user_gets_her_mail_and_after_the_erasure_only_her_id()
     {
@@ -208,7 +244,7 @@ public abstract partial class ScimSuite
     public async Task A_token_from_before_a_containment_or_a_deactivation_stays_void(bool isContained)
     {
         await using var provider = await ConnectAsync();
-        var (stolen, id) = (IssuedAgo(isContained ? 2 : 600), await IdOfAsync("ann"));
+        var (stolen, id) = (IssuedAgo(isContained ? 0 : 600), await IdOfAsync("ann"));
         Assert.Equal("OK", await node.TryAsync(Ann, stolen));
 
         await (isContained ? (Task)RunAsync("user contain ann@#") : ReplaceAsync(200, id, "'active':false"));

@@ -8,6 +8,9 @@ ALTER TABLE account ADD COLUMN void_before bigint;
 -- The SCIM provider has deleted the person, and may give the name to another one.
 ALTER TABLE account ADD COLUMN name_released bigint NOT NULL DEFAULT 0;
 
+-- When SCIM last ended a deactivation; see IdentityRules.Probation.
+ALTER TABLE account ADD COLUMN reactivated bigint;
+
 -- "person" is the permanent id of the user who is this administrator; see IdentitySql.
 ALTER TABLE administrator ADD COLUMN permanent_id bigint;
 ALTER TABLE administrator ADD COLUMN person bigint;

@@ -8,6 +8,9 @@ ALTER TABLE account ADD COLUMN void_before INTEGER;
 -- The SCIM provider has deleted the person, and may give the name to another one.
 ALTER TABLE account ADD COLUMN name_released INTEGER NOT NULL DEFAULT 0;
 
+-- When SCIM last ended a deactivation; see IdentityRules.Probation.
+ALTER TABLE account ADD COLUMN reactivated INTEGER;
+
 -- "person" is the permanent id of the user who is this administrator; see IdentitySql.
 ALTER TABLE administrator ADD COLUMN permanent_id INTEGER;
 ALTER TABLE administrator ADD COLUMN person INTEGER;

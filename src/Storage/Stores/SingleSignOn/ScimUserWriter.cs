@@ -18,6 +18,9 @@ internal enum ScimOutcome
 
     /// <summary>The request may mean a removed user who can still be restored.</summary>
     MayBeRemoved,
+
+    /// <summary>The provider had reactivated a leaver for a namesake. The leaver is deactivated again.</summary>
+    Namesake,
 }
 
 /// <summary>Writes each SCIM request for a user in one transaction. All checks precede its first write.</summary>
@@ -43,6 +46,12 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
             if (await FindAsync(session, account).ConfigureAwait(false) != before)
             {
                 return ScimOutcome.Stale;
+            }
+
+            if (await IsNamesakeAsync(session, before, wanted).ConfigureAwait(false))
+            {
+                _ = await SetActiveAsync(session, tenant, before, isActive: false, audit).ConfigureAwait(false);
+                return ScimOutcome.Namesake;
             }
 
             if (wanted.ExternalId != before.ExternalId
@@ -92,6 +101,12 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
         IdentityRules.Identifies(wanted.ExternalId, wanted.UserName!)
         && await ScimStore.FindUserAsync(session, ScimSelection.ByExternalId(tenant, wanted.ExternalId!))
             .ConfigureAwait(false) is not null;
+
+    private async ValueTask<bool> IsNamesakeAsync(ISqlSession session, ScimUser before, ScimUser wanted) =>
+        wanted.ExternalId is not null && wanted.ExternalId != before.ExternalId
+        && IdentityRules.Identifies(before.ExternalId, before.UserName!)
+        && await session.NumberAsync("SELECT reactivated FROM account WHERE id = $1", before.Account.Value)
+            .ConfigureAwait(false) > (time.GetUtcNow() - IdentityRules.Probation).ToUnixTimeMilliseconds();
 
     private async ValueTask<ScimOutcome> AddAsync(
         ISqlSession session, HostedAddress address, ScimUser wanted, bool hasRoom, AuditScope audit)
@@ -220,7 +235,13 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
 
         change.Describe(audit.Add(isActive ? "user.resume" : "user.suspend", tenant, user.UserName!, user.Account));
         DirectorySession.Announce(session, NoticeOf(user));
-        if (!isActive)
+        if (isActive)
+        {
+            _ = await session.RunAsync(
+                "UPDATE account SET reactivated = $2 WHERE id = $1", user.Account.Value,
+                time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
+        }
+        else
         {
             _ = await IdentitySql.VoidLeaversAsync(session, [user.Account.Value], time.GetUtcNow())
                 .ConfigureAwait(false);
