@@ -53,6 +53,7 @@ else
   install -d "$manual/docs/decisions"
   "$program" licenses >"$manual/copyright"
   "$program" licenses --sbom >"$manual/mailcluster.cdx.json"
+  chmod 0644 "$manual/copyright" "$manual/mailcluster.cdx.json"
   install -m 0644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$manual"
   install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
   install -m 0644 deploy/helm/mailcluster/files/roundcube.php "$root/usr/share/mailcluster"
