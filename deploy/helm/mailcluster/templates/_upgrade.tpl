@@ -1,7 +1,8 @@
-{{/* "true" if an image runs a version before 0.6. Takes (list IMAGE VERSION); VERSION is used if the tag is not one. */}}
-{{- define "mailcluster.isBefore06" -}}
+{{/* The N of an image's version 0.N, or else 99. Takes (list IMAGE VERSION); VERSION is used if the tag is not one. */}}
+{{- define "mailcluster.minorVersion" -}}
 {{- $tag := splitList "@" (first .) | first | splitList ":" | last }}
-{{- regexMatch `^v?0\.[0-5]\.` (regexMatch `^v?[0-9]+\.[0-9]+\.` $tag | ternary $tag (last .)) }}
+{{- $version := regexMatch `^v?[0-9]+\.[0-9]+\.` $tag | ternary $tag (last .) }}
+{{- regexFind `^v?0\.[0-9]+` $version | splitList "." | last | default "99" }}
 {{- end }}
 
 {{/* "true" if a list of environment variables turns on mutual TLS. */}}
@@ -21,9 +22,12 @@ the cluster one node short. Takes (list $ STATEFULSET), with the StatefulSet as 
 {{- $running := first $live.spec.template.spec.containers }}
 {{- $version := get ($live.metadata.labels | default dict) "app.kubernetes.io/version" }}
 {{- $change := "" }}
-{{- if ne (include "mailcluster.isBefore06" (list $running.image $version))
-  (include "mailcluster.isBefore06" (list (include "mailcluster.image" $chart) $chart.Chart.AppVersion)) }}
+{{- $from := include "mailcluster.minorVersion" (list $running.image $version) | atoi }}
+{{- $to := include "mailcluster.minorVersion" (list (include "mailcluster.image" $chart) $chart.Chart.AppVersion) | atoi }}
+{{- if ne (lt $from 6) (lt $to 6) }}
 {{- $change = "Nodes of version 0.6 cannot run together with older nodes" }}
+{{- else if and (lt $from 7) (gt $to 7) }}
+{{- $change = "Nodes of version 0.8 cannot run together with nodes of 0.6" }}
 {{- else if ne (include "mailcluster.hasMutualTls" $running.env)
   (include "mailcluster.hasMutualTls" (include "mailcluster.environment" $chart | fromYamlArray)) }}
 {{- $change = "Nodes with mutual TLS cannot run together with nodes without it" }}
