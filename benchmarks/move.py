@@ -6,8 +6,8 @@
 It needs root, the built program and openssl. The mailbox moves from a Maildir to one node, and from there to a second
 node by IMAP and as from another cluster.
 
-With a Maildir or IMAP, the operator closes the mailbox, so all of "move run --mirror --finish" counts. Between clusters,
-the command closes it after one more pass. The CPU time is that of the command and both nodes.
+With a Maildir or IMAP, the operator closes the mailbox, so all of "move run --mirror --finish" counts. Between
+clusters, the command closes it after one more pass. The CPU time is that of the command and both nodes.
 """
 import json
 import os

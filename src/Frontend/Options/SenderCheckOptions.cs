@@ -29,7 +29,7 @@ public sealed record SenderCheckOptions
     {
         Name = reader.OptionalText("Name",
             "The authserv-id in Authentication-Results headers (RFC 8601 §2.5). Existing headers with this name are "
-            + "removed from the mail of unauthenticated clients, so all nodes of a cluster should use the same name. "
+            + "removed from all received mail, so all nodes of a cluster should use the same name. "
             + "If null, Outbound.HostName is used, or else Node.Name."),
         TrustedSealers = reader.Texts("TrustedSealers", [],
             "The mailing lists and forwarders whose ARC seals are trusted, by the domain in the seal's d= tag (RFC "
