@@ -122,7 +122,8 @@ internal sealed class AdministratorStore(ISqlEngine engine)
                 // A move would take the new keys for a change made here, and no longer carry a removal or a password.
                 if (row.Tenant is { } tenant && await session.NumberAsync(
                     "SELECT 1 FROM user_move m JOIN account a ON a.id = m.mailbox "
-                    + "WHERE m.state IN (1, 2) AND a.tenant = $1 LIMIT 1", tenant.Value).ConfigureAwait(false) == 1)
+                    + $"WHERE m.state IN ({MailboxRuleSql.States(MailboxAction.Overwrite, true)}) "
+                    + "AND a.tenant = $1 LIMIT 1", tenant.Value).ConfigureAwait(false) == 1)
                 {
                     return false;
                 }

@@ -5,7 +5,6 @@ using MailCluster.Admin.Quotas;
 using MailCluster.Admin.Switches;
 using MailCluster.Frontend.Tests.SingleSignOn;
 using MailCluster.Shared.Cluster;
-using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

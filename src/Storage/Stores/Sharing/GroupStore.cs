@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.References;
