@@ -362,7 +362,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     {
         const string Mark = "UPDATE account SET external_id = $2 WHERE folded = 'bob' "
             + "AND tenant = (SELECT id FROM tenant WHERE name = $1)";
-        var d = await postgres.AddTenantAsync();
+        var d = await postgres.AddTenantAsync("namesakes.test");
         await postgres.SqlAsync(Mark, d, "leaver");
         var backup = await postgres.BackUpAsync();
         await sqlite.OkAsync($"tenant restore-backup {d}", backup);

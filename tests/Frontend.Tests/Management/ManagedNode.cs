@@ -129,9 +129,11 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
         string.Create(CultureInfo.InvariantCulture, $"t{Interlocked.Increment(ref _names)}.test");
 
     /// <summary>Adds a tenant and a domain of the same name, with the users ann and bob.</summary>
-    public async Task<string> AddTenantAsync()
+    public Task<string> AddTenantAsync() => AddTenantAsync(NewName());
+
+    /// <param name="name">Every node generates the same names, so a tenant for two nodes needs another.</param>
+    public async Task<string> AddTenantAsync(string name)
     {
-        var name = NewName();
         await OkAsync($"domain add {name}");
         await OkAsync($"user add ann@{name} --password", Password);
         await OkAsync($"user add bob@{name} --password", Password);
