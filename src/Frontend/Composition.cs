@@ -195,6 +195,7 @@ internal static class Composition
     {
         services.AddJobRunner(store);
         services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
+        services.AddSingleton<DkimActivation>().AddJobs<DkimActivation>(static keys => [keys.CreateJob()]);
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);
         services.AddSingleton(options.Audit).AddJobs<AuditLog>(log => [AuditRetention.CreateJob(log, options.Audit)]);
         services.AddJobs<MailTrace>(static trace => trace.CreateJobs());

@@ -28,6 +28,7 @@ public sealed partial class MailboxRuleTests
         "junk-kept-mail", "junk-lesson-review",
 
         // These touch no mailbox. What they send passes the queue, which asks.
+        "dkim-activation",
         "junk-training", "rspamd-lessons", "junk-lesson-limit", "report-expiry", "report-sending", "webhooks",
         "greylist-expiry", "trace-retention", "audit-retention", "dkim-rotation", "mx-check", "certificate-orders",
         "directory-sync", "password-sealing",

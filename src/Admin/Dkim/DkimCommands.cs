@@ -35,7 +35,7 @@ internal static class DkimCommands
             terminal.Line($"Imported the {imported.Algorithm} key {imported.Selector}. {why}");
             if (imported.State == DkimKeyState.Pending)
             {
-                terminal.Line("Publish this TXT record, and then run 'mailcluster domain dns':");
+                terminal.Line("Publish this TXT record. The key signs once the record is found:");
                 terminal.Line($"{imported.RecordName} {imported.RecordText}");
             }
         });

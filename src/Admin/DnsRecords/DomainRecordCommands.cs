@@ -97,7 +97,7 @@ internal static class DomainRecordCommands
     {
         var name = Name();
         var command =
-            new Command("add", "Creates DKIM keys; signing starts when 'domain dns' finds their records") { name };
+            new Command("add", "Creates DKIM keys; signing starts once their records are found in DNS") { name };
         command.SetExamples("domain key add example.test");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {

@@ -184,7 +184,7 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             {
                 Why = key.IsActive
                     ? "Mail is signed with this key, but receivers cannot verify it without this record."
-                    : "Publish this record before activating the key.",
+                    : "Publish this record. The key starts to sign once it is found.",
             };
         }
 

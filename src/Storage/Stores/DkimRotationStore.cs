@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace MailCluster.Storage.Stores;
 
 /// <summary>A domain with scheduled rotation, and when a node next has to look at its keys.</summary>
@@ -15,6 +17,18 @@ internal sealed class DkimRotationStore(ISqlEngine engine)
         static session => session.FindAsync(
             Next, static row => new DueRotation(row.Number(0), row.Text(1), row.Time(2)),
             DomainSettingStore.DkimRotationDays),
+        cancellationToken);
+
+    /// <summary>
+    /// Lists the domains that have keys, by name. Each comes with the creation time of its newest inactive key, or with
+    /// the Unix epoch if all its keys are active.
+    /// </summary>
+    public ValueTask<ImmutableArray<(string Name, DateTimeOffset NewestInactive)>> ListDomainsAsync(
+        string after, long limit, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            "SELECT domain, max(CASE WHEN is_active = 0 THEN made ELSE 0 END) FROM signing_key WHERE domain > $1 "
+            + "GROUP BY domain ORDER BY domain LIMIT $2",
+            static row => (row.Text(0), row.Time(1)), after, limit),
         cancellationToken);
 
     /// <summary>Moves the due time, unless it has changed since it was read.</summary>

@@ -130,6 +130,51 @@ public sealed class DkimTests : IAsyncLifetime
         Assert.Null(await store.FindNextAsync(Cancelled));
     }
 
+    [Fact]
+    public async Task Keys_start_to_sign_once_they_are_published_although_nobody_checks_the_records_again()
+    {
+        await RunAsync("domain", "dns", Domain);
+        Assert.Equal("ed pending, rsa pending", await AfterActivationAsync(TimeSpan.Zero));
+
+        await PublishAsync();
+
+        Assert.Equal("ed signing, rsa signing", await AfterActivationAsync(TimeSpan.FromHours(1)));
+    }
+
+    [Fact]
+    public async Task An_old_pending_key_is_looked_up_every_six_hours_also_after_many_unpublished_domains()
+    {
+        await ImportAsync("mail");
+        var store = _node.Node.Store;
+        var key = Assert.Single(await store.SigningKeys.ListAsync(Domain, Cancelled));
+        foreach (var name in Enumerable.Range(0, 25).Select(number => $"a{number}.example"))
+        {
+            await store.Directory.AddDomainAsync("tenant", name, Cancelled);
+            await store.SigningKeys.AddAsync(key with { Domain = name }, Cancelled);
+        }
+
+        Assert.Equal("ed pending", await AfterActivationAsync(TimeSpan.FromDays(30)));
+        await PublishAsync();
+
+        Assert.Equal("ed pending", await AfterActivationAsync(TimeSpan.FromHours(5)));
+        Assert.Equal("ed signing", await AfterActivationAsync(TimeSpan.FromHours(2)));
+        Assert.False(Assert.Single(await store.SigningKeys.ListAsync("a9.example", Cancelled)).IsActive);
+    }
+
+    private async Task<string> AfterActivationAsync(TimeSpan wait)
+    {
+        _time.Shift += wait;
+        var job = _node.Node.Services.GetRequiredService<DkimActivation>().CreateJob();
+        var step = JobStep.More();
+        for (var batch = 0; batch < 10 && step.IsMore; batch++)
+        {
+            step = await job.Batch(step.Position, Cancelled);
+        }
+
+        Assert.False(step.IsMore);
+        return await StatesAsync();
+    }
+
     private async Task<string> AfterDaysAsync(double days)
     {
         _time.Shift += TimeSpan.FromDays(days);
