@@ -30,10 +30,11 @@ internal sealed class ExpiryOperations(CallerDirectory lookup, FolderExpiryStore
         {
             var old = await store.ReadAsync(tenant.Id, cancellationToken);
             var (trash, junk) = old;
-            if ((change.Trash is not null && !TryParseDays(change.Trash, out trash))
-                || (change.Junk is not null && !TryParseDays(change.Junk, out junk)))
+            var wrong = change.Trash is not null && !TryParseDays(change.Trash, out trash) ? "Trash"
+                : change.Junk is not null && !TryParseDays(change.Junk, out junk) ? "Junk" : null;
+            if (wrong is not null)
             {
-                return Refusal.Invalid("The expiry", $"Use {Forms}.");
+                return Refusal.Invalid($"The expiry of {wrong}", $"Use {Forms}.");
             }
 
             using var audit = caller.Audit("tenant.expiry", tenant.Id, tenant.Name)

@@ -18,7 +18,7 @@ internal static class Format
         (0, _, _) => FormattableString.Invariant($"{bytes >> 30} GiB"),
         (_, 0, _) => FormattableString.Invariant($"{bytes >> 20} MiB"),
         (_, _, 0) => FormattableString.Invariant($"{bytes >> 10} KiB"),
-        _ => Digits(bytes),
+        _ => $"{Digits(bytes)} bytes",
     };
 
     /// <summary>Writes a number without separators, for a form field.</summary>

@@ -82,6 +82,14 @@ public abstract class ConsolePage : ComponentBase
     /// <summary>Like <see cref="Text"/>, but returns null for an empty field.</summary>
     internal string? Optional(string field) => Text(field) is { Length: > 0 } text ? text : null;
 
+    /// <summary>
+    /// Refuses a number without a unit in these fields, or returns null. The API reads it as bytes, but a person who
+    /// types 500 means MiB or GiB.
+    /// </summary>
+    internal PageResult? RequireSizeUnit(params string[] fields) =>
+        Array.Find(fields, field => Text(field) is [.., >= '0' and <= '9'] and not "0") is { } bare
+            ? Invalid(bare, "Add a unit, as in 500 MiB or 5 GiB.") : null;
+
     internal bool IsChecked(string field) => Text(field).Length > 0;
 
     /// <summary>Completes a name without a domain, if the parameter "domain" names one.</summary>

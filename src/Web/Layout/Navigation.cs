@@ -170,7 +170,12 @@ internal static class Navigation
         ]),
         new("Directory", [new("Directory", "/directory")]),
         new("Manage",
-            [new("Export", "/export", Permission.ChangeTenant), new("Rename", "/rename", Permission.ChangeHost)]),
+        [
+            new("Trash and Junk", "/expiry"),
+            new("Archive copy", "/archive"),
+            new("Export", "/export", Permission.ChangeTenant),
+            new("Rename", "/rename", Permission.ChangeHost),
+        ]),
     ];
 
     public static string StartOf(Caller caller) => Urls.To(Menu.First(entry => entry.IsShown(caller)).PathFor(caller));

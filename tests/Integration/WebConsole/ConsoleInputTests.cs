@@ -43,6 +43,25 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
         Assert.All(answers, answer => Assert.DoesNotContain("<img/", answer.Html, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("/tenant/expiry?tenant={tenant}", "save", "trash", "4w", "28 days")]
+    [InlineData("/tenant/archive?tenant={tenant}", "save", "archive", "{user}", "{user}")]
+    [InlineData("/user?address={user}", "limits", "storage", "5000001+bytes", "5000001 bytes")]
+    public async Task A_saved_value_is_shown_in_its_form_and_an_empty_field_removes_it(
+        string page, string action, string field, string typed, string shown)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient admin = await ConsoleClient.OfAsync(tenant, Who.Admin);
+        page = tenant.Fill(page);
+        shown = $"value=\"{shown.Replace("{user}", tenant.User, StringComparison.Ordinal)}\"";
+
+        await admin.PostAsync(page, action, tenant.Fill($"{field}={typed}"));
+        Assert.Contains(shown, (await admin.GetAsync(page)).Text, StringComparison.Ordinal);
+
+        await admin.PostAsync(page, action, $"{field}=");
+        Assert.DoesNotContain(shown, (await admin.GetAsync(page)).Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_token_of_another_login_and_a_missing_one_give_a_clear_page()
     {
@@ -94,6 +113,11 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
     [InlineData("/domains/new", "add", "domain=a..b", "domain", "a..b")]
     [InlineData("/domains/new", "add", "domain=a.test&tenant=Mistyped", "tenant", "Mistyped")]
     [InlineData("/tenants/new", "add", "name=N&storage=lots", "storage", "lots")]
+    [InlineData("/tenants/new", "add", "name=N&storage=100", "storage", "100")]
+    [InlineData("/tenant/limits?tenant={tenant}", "save", "storage=100&dmarc=junk", "storage", "100")]
+    [InlineData("/tenant/expiry?tenant={tenant}", "save", "trash=30&junk=1+month", "junk", "1 month")]
+    [InlineData("/tenant/archive?tenant={tenant}", "save", "archive=nowhere", "archive", "nowhere")]
+    [InlineData("/user?address={user}", "limits", "storage=500", "storage", "500")]
     [InlineData("/user?address={user}", "limits", "warning=101", "warning", "101")]
     [InlineData("/user/forwarding?address={user}", "save", "targets=nowhere", "targets", "nowhere")]
     [InlineData("/user/reply?address={user}", "save", "text=x&first=2030-01-02&last=2030-01-01", "last", "2030-01-01")]

@@ -20,6 +20,8 @@ internal static partial class PageTable
         new("/trace", Who.Staff) { Prepare = ConsoleMail.DeliverAndDeleteAsync },
         new("/trace/events", Who.Staff) { Prepare = ConsoleMail.DeliverAndDeleteAsync },
         new("/tenant/trace?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "subjects=on")),
+        new("/tenant/expiry?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "trash=30&junk=")),
+        new("/tenant/archive?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "archive={user}")),
         new("/search?find=test", Who.Staff) { Viewer = Who.Host },
         new("/tenants/names", Who.Staff) { IsShown = false },
         new("/domains/unreachable", Who.Staff),
