@@ -28,7 +28,8 @@ internal static class AdminServices
         services.AddScoped(static provider => provider.GetRequiredService<RequestCaller>().Caller
             ?? throw new InvalidOperationException("The request has not been authenticated."));
         services.AddRoutingCore();
-        services.AddProblemDetails().AddExceptionHandler<FaultHandler>();
+        services.AddProblemDetails(static problems => problems.CustomizeProblemDetails = AdminResults.AddCode)
+            .AddExceptionHandler<FaultHandler>();
         services.Configure<RouteHandlerOptions>(routes => routes.ThrowOnBadRequest = true);
         services.ConfigureHttpJsonOptions(json => AdminJsonResolver.Configure(json.SerializerOptions));
         services.AddAdminDocument();

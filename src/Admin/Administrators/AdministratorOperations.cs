@@ -69,7 +69,8 @@ internal sealed class AdministratorOperations(
         using var audit = caller.Audit("admin.add", tenant.Id, row.Name).Set("role", null, role.Name());
         return Refusal.From(
             await store.AddAsync(row, cancellationToken), "administrator", row.Name,
-            $"There are already {AdministratorStore.PerTenantMax} administrators. Remove one first.") is { } refusal
+            $"There are already {AdministratorStore.PerTenantMax} administrators. Remove one first.",
+            ErrorCodes.LimitReached) is { } refusal
             ? refusal : await FindAsync(caller, row.Name, cancellationToken);
     }
 

@@ -54,7 +54,7 @@ internal sealed class AliasOperations(
 
         if (await directory.FindAccountAsync(localPart, domain, cancellationToken) is not null)
         {
-            return Refusal.Conflict("The address is a user", $"{alias.Address} has a mailbox.");
+            return Refusal.Taken("The address is a user", $"{alias.Address} has a mailbox.");
         }
 
         ImmutableArray<string> targets = [.. alias.Targets.Distinct(StringComparer.OrdinalIgnoreCase)];

@@ -44,7 +44,7 @@ internal sealed class AppPasswordOperations(
 
         if (account.AppPasswords.Length >= AppPassword.CountMax)
         {
-            return Refusal.Conflict(
+            return Refusal.Full(
                 "Too many app passwords",
                 $"{account.Address} has {AppPassword.CountMax}; revoke one that is no longer used.");
         }
@@ -61,8 +61,8 @@ internal sealed class AppPasswordOperations(
         {
             DirectoryChange.Done => new MadeAppPassword(name, password),
             DirectoryChange.AlreadyExists =>
-                Refusal.Conflict("The name is taken", $"{account.Address} has an app password {name}."),
-            _ => Refusal.Conflict("The user was changed by another request", "Try again."),
+                Refusal.Exists("The name is taken", $"{account.Address} has an app password {name}."),
+            _ => Refusal.Changed("The user was changed by another request"),
         };
     }
 

@@ -52,18 +52,18 @@ internal static class CollectionNames
     {
         CollectionOutcome.Done => null,
         CollectionOutcome.OverQuota =>
-            Refusal.Conflict("The storage quota is used up", "Free some space or raise the quota, and try again."),
-        CollectionOutcome.TooMany => Refusal.Conflict(
+            Refusal.Full("The storage quota is used up", "Free some space or raise the quota, and try again."),
+        CollectionOutcome.TooMany => Refusal.Full(
             "A limit is reached",
             $"A user can have {CollectionLimits.CollectionsMax} calendars and address books, each with "
             + $"{CollectionLimits.ItemsMax} items."),
-        CollectionOutcome.NameTaken => Refusal.Conflict("The name is taken", "Choose another name."),
+        CollectionOutcome.NameTaken => Refusal.Taken("The name is taken", "Choose another name."),
         CollectionOutcome.InvalidName => Refusal.Invalid("The name", "It must not be empty or contain a slash."),
         CollectionOutcome.Protected =>
             Refusal.Conflict("It cannot be removed", "Every user keeps the default calendar and address book."),
         CollectionOutcome.Unavailable =>
             new(RefusalKind.Unavailable, "The mailbox is unavailable", "Try again in a moment."),
-        _ => Refusal.Conflict("The collection was changed by another request", "Try again."),
+        _ => Refusal.Changed("The collection was changed by another request"),
     };
 
     /// <summary>Drops accents, also those that follow their letter. Any other character separates words.</summary>

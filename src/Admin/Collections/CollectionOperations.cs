@@ -55,7 +55,7 @@ internal sealed class CollectionOperations(
         var (user, type, all) = found.Value!;
         if (wanted.Name is null && CollectionNames.Find(all, type, wanted.DisplayName) is not null)
         {
-            return Refusal.Conflict("The name is taken", $"{user.Address} has the {type.Noun()} {wanted.DisplayName}.");
+            return Refusal.Taken("The name is taken", $"{user.Address} has the {type.Noun()} {wanted.DisplayName}.");
         }
 
         var properties = Collection.Named(wanted.DisplayName.Trim());
@@ -139,7 +139,7 @@ internal sealed class CollectionOperations(
         return (await publications.ListAsync(calendar.Mailbox, cancellationToken))
             .FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly) is { } made
             ? View(caller, found.Value.User, made)
-            : Refusal.Conflict("The calendar was changed by another request", "Try again.");
+            : Refusal.Changed("The calendar was changed by another request");
     }
 
     /// <summary>A secret URL is a credential, so the help desk may revoke it too.</summary>

@@ -22,6 +22,10 @@ internal sealed class DkimKeyring(
     /// <summary>Longer than signed mail waits in other servers' queues (RFC 5321 §4.5.4.1).</summary>
     private static readonly TimeSpan KeepReplaced = TimeSpan.FromDays(7);
 
+    /// <summary>Returns why a key was not added, or null if it was.</summary>
+    public static Refusal? RefusalOf(DirectoryChange change, string name) =>
+        Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.", ErrorCodes.LimitReached);
+
     /// <summary>Creates the first keys of a domain, and a key for each chosen algorithm that has none.</summary>
     public async Task AddMissingAsync(Caller caller, DomainRecord domain, CancellationToken cancellationToken)
     {

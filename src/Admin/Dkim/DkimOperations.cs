@@ -117,13 +117,13 @@ internal sealed class DkimOperations(
         var change = await store.AddAsync(key, cancellationToken);
         if (change != DirectoryChange.AlreadyExists)
         {
-            return Refusal.From(change, "key", key.Selector, "The domain has too many keys; remove old ones.");
+            return DkimKeyring.RefusalOf(change, key.Selector);
         }
 
         return (await store.ListAsync(key.Domain, cancellationToken)).Any(
             old => old.Selector == key.Selector && old.PrivateKey.Span.SequenceEqual(key.PrivateKey.Span))
             ? null
-            : Refusal.Conflict(
+            : Refusal.Taken(
                 "The selector is in use", $"{domain.Name} has another key named {key.Selector}. Remove it first.");
     }
 }

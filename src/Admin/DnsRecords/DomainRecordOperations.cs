@@ -72,7 +72,7 @@ internal sealed class DomainRecordOperations(
             var chosen = await settings.FindAsync(owned.Name, cancellationToken);
             var change = await keyring.AddAsync(
                 caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
-            return Refusal.From(change, "key", name, "The domain has too many keys; remove old ones.") is { } refusal
+            return DkimKeyring.RefusalOf(change, name) is { } refusal
                 ? refusal : await keyring.ViewAsync(owned, cancellationToken);
         });
 

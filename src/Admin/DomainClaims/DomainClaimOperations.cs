@@ -57,7 +57,7 @@ internal sealed class DomainClaimOperations(
         using var audit = caller.Audit("domain.claim", tenant, domain.Name).Set("state", null, "pending");
         return await claims.AddAsync(new(tenant, tenantName, domain.Name, proof, time.GetUtcNow()), cancellationToken)
             == DirectoryChange.Conflict
-            ? Refusal.Conflict(
+            ? Refusal.Full(
                 "Too many pending domains",
                 $"{DomainClaimStore.PerTenantMax} are pending. Verify or remove some first.")
             : await FindAsync(caller, domain.Name, tenantName, cancellationToken);
@@ -112,9 +112,9 @@ internal sealed class DomainClaimOperations(
         using var audit = caller.Audit(action, claim.Tenant, claim.Name).Set("state", "pending", "active");
         return await claims.ActivateAsync(claim, caller.IsHost, cancellationToken) switch
         {
-            DirectoryChange.AlreadyExists => Refusal.Conflict(
+            DirectoryChange.AlreadyExists => Refusal.Taken(
                 "The domain is in use", $"{claim.Name} is already hosted here. The host can move it."),
-            DirectoryChange.Conflict => Refusal.Conflict(
+            DirectoryChange.Conflict => Refusal.Full(
                 "Too many domains",
                 "A tenant can activate as many domains as it may have users, and at least "
                 + $"{DomainClaimStore.ActiveAllowance}. Remove a domain, or ask the host to approve {claim.Name}."),

@@ -116,7 +116,7 @@ internal sealed class DomainOperations(
 
         if (!withContents && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)
         {
-            return Refusal.Conflict(
+            return Refusal.InUse(
                 "The domain is not empty",
                 $"{name} has {contents.Describe()}. To remove these with the domain, pass withUsers=true "
                 + "(--with-users on the command line).");

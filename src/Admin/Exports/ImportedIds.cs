@@ -18,7 +18,6 @@ internal static class ImportedIds
     }
 
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster, IReadOnlyList<SettingsEntry> entries) =>
-        cluster.IsPast07 || !AreInUse(entries) ? null : Refusal.Conflict(
-            "The cluster is being upgraded",
+        cluster.IsPast07 || !AreInUse(entries) ? null : Refusal.Upgrading(
             "Older nodes would take the tenant's SCIM ids for those of other users. Upgrade all nodes.");
 }

@@ -73,8 +73,7 @@ internal sealed class SettingsImportOperations(
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster, List<SavedRow> rows) =>
         !cluster.IsPast07 && rows.SelectMany(static row => row.Keys).Any(
             static column => column is "host_switches_off" or "own_storage_octets" or "own_retention_days")
-            ? Refusal.Conflict(
-                "The cluster is being upgraded",
+            ? Refusal.Upgrading(
                 "Older nodes would ignore the host's switches and the tenant's own limits. Upgrade all nodes.")
             : ProviderRules.RequireUpgrade(cluster, rows)
                 ?? SwitchOperations.RequireUpgrade(cluster, SwitchedOffBy(rows));

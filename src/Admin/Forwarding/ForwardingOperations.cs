@@ -101,7 +101,7 @@ internal sealed class ForwardingOperations(
 
             if (!replaces)
             {
-                return Refusal.Conflict(
+                return Refusal.Taken(
                     "The address already has an alias",
                     $"{account.Address} is forwarded to {string.Join(", ", alias.Targets)}. To change that, pass "
                     + "\"replaces\": true (--replace on the command line).");

@@ -27,7 +27,7 @@ internal sealed class GroupOperations(
 
     /// <summary>Returns null unless the alias is the address of a group, which only the group may change.</summary>
     public static Refusal? RefuseAliasChange(AliasRecord alias) => alias.Group is not { } group ? null
-        : Refusal.Conflict(
+        : Refusal.Taken(
             "The address belongs to a group",
             $"{alias.LocalPart}@{alias.DomainName} is the address of the group {group.Name}. Change the group.");
 
@@ -174,11 +174,11 @@ internal sealed class GroupOperations(
     {
         GroupOutcome.Done => null,
         GroupOutcome.NameTaken => Refusal.From(DirectoryChange.AlreadyExists, "group", edit.Name!),
-        GroupOutcome.AddressTaken => Refusal.Conflict(
+        GroupOutcome.AddressTaken => Refusal.Taken(
             "The address is in use", $"{edit.Address} is already a user, an alias or another group."),
         GroupOutcome.TooManyGroups =>
-            Refusal.Conflict("Too many groups", $"A tenant can have {GroupStore.PerTenantMax} groups."),
-        GroupOutcome.TooManyMembers => Refusal.Conflict(
+            Refusal.Full("Too many groups", $"A tenant can have {GroupStore.PerTenantMax} groups."),
+        GroupOutcome.TooManyMembers => Refusal.Full(
             "Too many members",
             $"A group can have {GroupStore.MembersMax} members, or {GroupStore.RecipientsMax} if it has an address. "
             + "Removed users count until they are erased."),

@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
@@ -30,6 +31,19 @@ internal static class AdminDocument
                 Description =
                     "A token from addToken or, on Http.Endpoint, the content of Http.AdminTokenFile (RFC 6750).",
             };
+            return Task.CompletedTask;
+        });
+        options.AddSchemaTransformer((schema, context, _) =>
+        {
+            if (context.JsonTypeInfo.Type == typeof(ProblemDetails))
+            {
+                schema.Properties![AdminResults.CodeField] = new OpenApiSchema
+                {
+                    Type = JsonSchemaType.String,
+                    Description = "The kind of error, such as exists or limit-reached. Unlike the texts, it is stable",
+                };
+            }
+
             return Task.CompletedTask;
         });
         options.AddOperationTransformer((operation, context, _) =>

@@ -6,8 +6,17 @@ namespace MailCluster.Admin.Http;
 /// <summary>Turns the result of an operation into an HTTP response. Refusals are problem details (RFC 9457).</summary>
 internal static class AdminResults
 {
-    public static ProblemHttpResult Problem(int status, string title, string detail) =>
-        TypedResults.Problem(detail: detail, statusCode: status, title: title);
+    public const string CodeField = "code";
+
+    public static ProblemHttpResult Problem(int status, string title, string detail, string? code = null) =>
+        TypedResults.Problem(
+            detail: detail, statusCode: status, title: title, extensions: [new(CodeField, code ?? CodeOf(status))]);
+
+    /// <summary>Adds the code to an error that comes from ASP.NET Core or from an exception.</summary>
+    public static void AddCode(ProblemDetailsContext context) => context.ProblemDetails.Extensions.TryAdd(
+        CodeField,
+        context.ProblemDetails.Status is StatusCodes.Status404NotFound or StatusCodes.Status405MethodNotAllowed
+            ? ErrorCodes.NoRoute : CodeOf(context.ProblemDetails.Status));
 
     public static ProblemHttpResult ToProblem(this Refusal refusal) => Problem(
         refusal.Kind switch
@@ -19,7 +28,7 @@ internal static class AdminResults
             RefusalKind.Busy => StatusCodes.Status429TooManyRequests,
             _ => StatusCodes.Status503ServiceUnavailable,
         },
-        refusal.Title, refusal.Detail);
+        refusal.Title, refusal.Detail, refusal.Code);
 
     public static async Task<Results<Ok<T>, ProblemHttpResult>> OkAsync<T>(this Task<Outcome<T>> operation)
         where T : class
@@ -40,6 +49,18 @@ internal static class AdminResults
 
     public static async Task<Results<NoContent, ProblemHttpResult>> NoContentAsync(this Task<Refusal?> operation) =>
         await operation is { } refusal ? refusal.ToProblem() : TypedResults.NoContent();
+
+    private static string CodeOf(int? status) => status switch
+    {
+        StatusCodes.Status401Unauthorized => ErrorCodes.Unauthorized,
+        StatusCodes.Status403Forbidden => ErrorCodes.Forbidden,
+        StatusCodes.Status404NotFound => ErrorCodes.NotFound,
+        StatusCodes.Status409Conflict => ErrorCodes.Conflict,
+        StatusCodes.Status429TooManyRequests => ErrorCodes.Busy,
+        StatusCodes.Status503ServiceUnavailable => ErrorCodes.Unavailable,
+        < StatusCodes.Status500InternalServerError => ErrorCodes.Invalid,
+        _ => ErrorCodes.Internal,
+    };
 
     /// <summary>A path segment may contain "@" (RFC 3986 §3.3), which keeps addresses readable.</summary>
     private static string Escape(string segment) =>

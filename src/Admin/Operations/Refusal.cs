@@ -24,6 +24,9 @@ internal sealed record Refusal(RefusalKind Kind, string Title, string Detail)
     public static Refusal HostOnly { get; } =
         new(RefusalKind.Forbidden, "Permission denied", "Only the administrator of the host can do this.");
 
+    /// <summary>One of <see cref="ErrorCodes"/>, or null if the kind says all that a program needs.</summary>
+    public string? Code { get; init; }
+
     public static Refusal Forbidden(string detail) => new(RefusalKind.Forbidden, "Permission denied", detail);
 
     public static Refusal Invalid(string what, string detail) =>
@@ -34,14 +37,34 @@ internal sealed record Refusal(RefusalKind Kind, string Title, string Detail)
 
     public static Refusal Conflict(string title, string detail) => new(RefusalKind.Conflict, title, detail);
 
+    public static Refusal Exists(string title, string detail) =>
+        Conflict(title, detail) with { Code = ErrorCodes.Exists };
+
+    public static Refusal Taken(string title, string detail) =>
+        Conflict(title, detail) with { Code = ErrorCodes.NameTaken };
+
+    public static Refusal Full(string title, string detail) =>
+        Conflict(title, detail) with { Code = ErrorCodes.LimitReached };
+
+    public static Refusal InUse(string title, string detail) =>
+        Conflict(title, detail) with { Code = ErrorCodes.InUse };
+
+    public static Refusal Changed(string title) =>
+        Conflict(title, "Try again.") with { Code = ErrorCodes.ConcurrentChange };
+
+    public static Refusal Upgrading(string detail) =>
+        Conflict("The cluster is being upgraded", detail) with { Code = ErrorCodes.Upgrading };
+
     /// <summary>Translates the result of a store. Returns null if the change was made.</summary>
     /// <param name="conflict">The detail for <see cref="DirectoryChange.Conflict"/>.</param>
-    public static Refusal? From(DirectoryChange change, string what, string name, string conflict = "Try again.") =>
+    /// <param name="code">The code for that conflict.</param>
+    public static Refusal? From(
+        DirectoryChange change, string what, string name, string conflict = "Try again.", string? code = null) =>
         change switch
         {
             DirectoryChange.Done => null,
-            DirectoryChange.AlreadyExists => Conflict($"The {what} exists", $"The {what} {name} already exists."),
+            DirectoryChange.AlreadyExists => Exists($"The {what} exists", $"The {what} {name} already exists."),
             DirectoryChange.NotFound => NotFound(what, name),
-            _ => Conflict("The change is not possible", conflict),
+            _ => Conflict("The change is not possible", conflict) with { Code = code },
         };
 }

@@ -93,7 +93,8 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
         using var audit = caller.Audit("pool.remove", null, pool.Name).Set("addresses", TextOf(pool), null);
         return Refusal.From(
             await store.RemoveAsync(pool.Name, cancellationToken), "pool", name,
-            $"The pool is assigned to {user?.Owner ?? "a tenant or domain"}. Remove its assignments first.");
+            $"The pool is assigned to {user?.Owner ?? "a tenant or domain"}. Remove its assignments first.",
+            ErrorCodes.InUse);
     }
 
     private static string[]? TextOf(SourcePool? pool) =>

@@ -64,7 +64,7 @@ internal sealed class ProvisioningOperations(
         // A misspelled name must not hand a domain's mail to another tenant.
         return found.Value is { View.Tenant: var owner } && wanted.Tenant is { } tenant
             && Folded.Tenant(tenant) != Folded.Tenant(owner)
-                ? Refusal.Conflict("The domain has another tenant", $"{name} belongs to {owner}. Use moveDomain.")
+                ? Refusal.Taken("The domain has another tenant", $"{name} belongs to {owner}. Use moveDomain.")
                 : found;
     }
 
@@ -158,7 +158,7 @@ internal sealed class ProvisioningOperations(
 
         if (stored.Value.Role != (int)grant.Value.Role || stored.Value.Tenant != grant.Value.Tenant.Id)
         {
-            return Refusal.Conflict(
+            return Refusal.Taken(
                 "The administrator has another role or tenant", $"To change these, remove {name} first.");
         }
 

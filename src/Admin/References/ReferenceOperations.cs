@@ -94,7 +94,7 @@ internal sealed class ReferenceOperations(
         Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeHost, name, cancellationToken).RunAsync<RemovalView>(async tenant =>
             tenant.Domains > 0
-                ? Refusal.Conflict("The tenant is not empty", $"{name} has domains; remove them first.")
+                ? Refusal.InUse("The tenant is not empty", $"{name} has domains; remove them first.")
                 : new RemovalView(
                     tenant.Name,
                     [

@@ -102,9 +102,9 @@ internal sealed class RemovedOperations(
         return await removed.RestoreAccountAsync(localPart, found.Name, cancellationToken) switch
         {
             DirectoryChange.Done => null,
-            DirectoryChange.AlreadyExists => Refusal.Conflict(
+            DirectoryChange.AlreadyExists => Refusal.Taken(
                 "The address is taken", $"A user or an alias now has the address {address}. Remove that first."),
-            DirectoryChange.Conflict => Refusal.Conflict("The tenant is full", "It has reached its user limit."),
+            DirectoryChange.Conflict => Refusal.Full("The tenant is full", "It has reached its user limit."),
             _ => Refusal.NotFound("removed user", address),
         };
     }

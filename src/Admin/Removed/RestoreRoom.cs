@@ -15,7 +15,7 @@ internal sealed class RestoreRoom(IRemovedStore removed, IQuotaStore store, Mail
         + "removed >= 0 AND removed_from = $1 AND folded = $2 || '/' || id AND tenant = $3 "
         + "ORDER BY removed DESC, id DESC LIMIT 1";
 
-    private static readonly Refusal s_full = Refusal.Conflict(
+    private static readonly Refusal s_full = Refusal.Full(
         "The mail does not fit", "Restoring it would exceed a storage quota. Free some space, or ask the host.");
 
     public async Task<Refusal?> CheckMessagesAsync(

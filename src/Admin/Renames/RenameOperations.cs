@@ -59,7 +59,7 @@ internal sealed class RenameOperations(
         {
             DirectoryChange.Done => RenameView.Of(renamed, report, [$"Mail clients must log in as {renamed}."]),
             DirectoryChange.AlreadyExists =>
-                Refusal.Conflict("The address is taken", $"{renamed} is already a user or an alias."),
+                Refusal.Taken("The address is taken", $"{renamed} is already a user or an alias."),
             _ => Refusal.NotFound("user", address),
         };
     }
@@ -161,9 +161,9 @@ internal sealed class RenameOperations(
         return result switch
         {
             DirectoryChange.Done => RenameView.Of(domain.Name, report, await NotesAsync(tenant)),
-            DirectoryChange.Conflict => Refusal.Conflict(
+            DirectoryChange.Conflict => Refusal.Full(
                 "The tenant is full", $"With the users of {domain.Name}, {tenant.Name} would exceed its user limit."),
-            _ => Refusal.Conflict("The domain or the tenant was changed by another request", "Try again."),
+            _ => Refusal.Changed("The domain or the tenant was changed by another request"),
         };
     }
 
@@ -193,7 +193,7 @@ internal sealed class RenameOperations(
 
         if (domain.Tenant != user.Tenant)
         {
-            return Refusal.Conflict(
+            return Refusal.Taken(
                 "The domain belongs to another tenant",
                 "A user stays with the tenant. Move the whole domain, or export the mailbox and import it there.");
         }

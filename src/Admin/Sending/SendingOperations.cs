@@ -164,7 +164,8 @@ internal sealed class SendingOperations(
 
         return Refusal.From(
             await store.SetAsync(subject.Owner, changed, cancellationToken), subject.Owner.Level.Name(), subject.Name,
-            $"At most {SendingStore.DestinationsMax} destinations can have limits. Use *.domain to combine some.");
+            $"At most {SendingStore.DestinationsMax} destinations can have limits. Use *.domain to combine some.",
+            ErrorCodes.LimitReached);
     }
 
     private async Task<SendingView> ViewAsync(Caller caller, Subject subject, CancellationToken cancellationToken)

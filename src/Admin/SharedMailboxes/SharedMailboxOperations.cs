@@ -63,10 +63,12 @@ internal sealed class SharedMailboxOperations(
         if (change != DirectoryChange.Done)
         {
             return change == DirectoryChange.AlreadyExists
-                ? Refusal.Conflict(
+                ? Refusal.Taken(
                     "The address is taken",
                     $"{wanted.Address} is in use. Convert the user of that name, or remove the alias first.")
-                : Refusal.From(change, "domain", name, $"The tenant of {name} has reached its user limit.")!;
+                : Refusal.From(
+                    change, "domain", name, $"The tenant of {name} has reached its user limit.",
+                    ErrorCodes.LimitReached)!;
         }
 
         await references.WarnOfInheritedAsync(caller, wanted.Address, cancellationToken);
@@ -166,6 +168,6 @@ internal sealed class SharedMailboxOperations(
             .Set("shared", !isShared, isShared);
         return preview.WarnUnless(
             caller, await store.SetSharedAsync(account, isShared, cancellationToken) == DirectoryChange.Done ? null
-                : Refusal.Conflict("The account was changed by another request", "Try again."));
+                : Refusal.Changed("The account was changed by another request"));
     }
 }

@@ -57,11 +57,11 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store,
             GrantOutcome.SharingIsOff => Refusal.Conflict("Sharing is off", "An administrator has turned sharing off."),
             GrantOutcome.NotWithAnyone => Refusal.Conflict(
                 "Sharing with all users is off", "Only an administrator can share with all users."),
-            GrantOutcome.TooMany => Refusal.Conflict(
+            GrantOutcome.TooMany => Refusal.Full(
                 "There are too many shares",
                 $"A folder or collection can have {ShareStore.GrantsPerPartMax} shares, and a mailbox "
                 + $"{ShareStore.GrantsPerOwnerMax}. Share with a group instead."),
-            _ => Refusal.Conflict("The mailbox was changed by another request", "Try again."),
+            _ => Refusal.Changed("The mailbox was changed by another request"),
         };
     }
 

@@ -178,7 +178,7 @@ internal sealed class ShareOperations(
                 .Order(StringComparer.Ordinal).Select(SharedPart.Folder),
         ];
         return parts.Length == 0 ? Refusal.NotFound("folder", named.Name)
-            : parts.Length > FoldersPerChangeMax ? Refusal.Conflict(
+            : parts.Length > FoldersPerChangeMax ? Refusal.Full(
                 "There are too many subfolders", $"Share at most {FoldersPerChangeMax} folders at a time.")
             : parts;
     }

@@ -15,8 +15,8 @@ internal static class ProviderRules
     private const int IssuerLengthMax = 255;
     private const int TextLengthMax = 1000;
 
-    private static readonly Refusal s_upgrading = Refusal.Conflict(
-        "The cluster is being upgraded", "Older nodes would ignore a setting of single sign-on. Upgrade all nodes.");
+    private static readonly Refusal s_upgrading = Refusal.Upgrading(
+        "Older nodes would ignore a setting of single sign-on. Upgrade all nodes.");
 
     private static readonly string[] s_columnsAfter07 =
     [

@@ -39,8 +39,7 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
 
     /// <summary>Returns null if all nodes know the switches.</summary>
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster, UserSwitches switches) =>
-        cluster.IsPast07 || (switches & ~UserSwitches.Services) == 0 ? null : Refusal.Conflict(
-            "The cluster is being upgraded",
+        cluster.IsPast07 || (switches & ~UserSwitches.Services) == 0 ? null : Refusal.Upgrading(
             "Older nodes would ignore the switches sharing and visible. Upgrade all nodes.");
 
     private Refusal? Check(SwitchChange change)

@@ -115,7 +115,7 @@ internal sealed class TenantOperations(
         }
 
         var domains = await tenants.ListDomainsAsync(found.Id, NameList.RowsToRead, cancellationToken);
-        return Refusal.Conflict(
+        return Refusal.InUse(
             "The tenant is not empty", $"{name} has domains; remove them first: {NameList.Write(domains)}.");
     }
 

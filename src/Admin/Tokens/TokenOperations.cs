@@ -57,7 +57,8 @@ internal sealed class TokenOperations(
             .Set("scope", null, view.Scope).Set("expires", null, view.Expires);
         return Refusal.From(
             await store.AddAsync(row, BearerTokens.Digest(token), cancellationToken), "token", row.Name,
-            $"There are already {TokenStore.PerTenantMax} tokens. Revoke one first.") is { } refusal
+            $"There are already {TokenStore.PerTenantMax} tokens. Revoke one first.",
+            ErrorCodes.LimitReached) is { } refusal
             ? refusal : view with { Token = token };
     }
 
@@ -94,7 +95,7 @@ internal sealed class TokenOperations(
         role != Role.TenantAdministrator
             ? Refusal.Invalid("The scope", "A token for SCIM needs a tenant and the role tenant-admin.")
         : upgrade.IsPast07 ? null
-        : Refusal.Conflict("The cluster is being upgraded", "Older nodes would refuse the token. Upgrade all nodes.");
+        : Refusal.Upgrading("Older nodes would refuse the token. Upgrade all nodes.");
 
     /// <summary>Without a tenant, the host finds its own token of this name, or else the only one.</summary>
     private async Task<Outcome<TokenRow>> FindRowAsync(

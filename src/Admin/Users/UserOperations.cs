@@ -57,7 +57,7 @@ internal sealed class UserOperations(
 
         if (await directory.FindAliasAsync(localPart, domain, cancellationToken) is not null)
         {
-            return Refusal.Conflict("The address is an alias", $"Remove the alias {user.Address} first.");
+            return Refusal.Taken("The address is an alias", $"Remove the alias {user.Address} first.");
         }
 
         if (await rule.CheckGivenAsync(caller, user.Address, password?.Value, cancellationToken) is { } weak)
@@ -73,7 +73,7 @@ internal sealed class UserOperations(
         }
 
         return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
-            ? Refusal.Conflict("The tenant is full", $"The tenant of {domain} has reached its user limit.")
+            ? Refusal.Full("The tenant is full", $"The tenant of {domain} has reached its user limit.")
             : Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
     }
 

@@ -69,7 +69,7 @@ internal sealed class WebhookOperations(
         using var audit = Audit(caller, "webhook.add", added).Set("events", null, View(added).Events);
         return await store.AddAsync(added.Tenant, added.Url, events, secret, now, cancellationToken) is { } id
             ? View(added with { Id = id }) with { Secret = WebhookSignature.TextOf(secret) }
-            : Refusal.Conflict("Too many webhooks", $"The limit is {WebhookStore.PerOwnerMax}. Remove one first.");
+            : Refusal.Full("Too many webhooks", $"The limit is {WebhookStore.PerOwnerMax}. Remove one first.");
     }
 
     public Task<Outcome<WebhookView>> ShowAsync(Caller caller, string id, CancellationToken cancellationToken) =>
