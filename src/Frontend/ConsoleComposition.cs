@@ -1,6 +1,7 @@
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Translations;
 using MailCluster.Admin.Web;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.Stores;
@@ -9,7 +10,7 @@ using MailCluster.Web.Hosting;
 namespace MailCluster.Frontend;
 
 /// <summary>Registers the web console, and the recorders whose figures it shows.</summary>
-internal static class ConsoleComposition
+internal static partial class ConsoleComposition
 {
     public static void AddConsole(this IServiceCollection services)
     {
@@ -23,7 +24,26 @@ internal static class ConsoleComposition
                 provider.GetRequiredService<MailTraceOptions>(), provider.GetRequiredService<TimeProvider>());
         });
         services.AddSingleton(WebArea.At("console", Urls.Root, Build));
+        services.AddSingleton(CreateSystemMail);
     }
+
+    private static SystemMail CreateSystemMail(IServiceProvider node)
+    {
+        var options = node.GetRequiredService<MailClusterOptions>().Console;
+        var languages = new LanguageCatalog(options.Language, options.LanguageDirectory);
+        var log = node.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Console");
+        foreach (var problem in languages.Problems)
+        {
+            LogTranslationProblem(log, problem);
+        }
+
+        return new(
+            languages,
+            new(options.ProviderName, options.WebmailUrl, options.SupportUrl, options.LegalUrl, options.PrivacyUrl));
+    }
+
+    [LoggerMessage(4209, LogLevel.Warning, "Could not load a translation: {Problem}")]
+    private static partial void LogTranslationProblem(ILogger log, string problem);
 
     /// <summary>The console's assembly is loaded only when this method runs, at the console's first request.</summary>
     private static RequestDelegate Build(IServiceProvider node)

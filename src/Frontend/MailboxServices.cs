@@ -5,6 +5,7 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Translations;
 using MailCluster.Admin.Collections;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
@@ -34,7 +35,7 @@ internal static class MailboxServices
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<IMailStore>().Mailboxes,
             provider.GetRequiredService<IMailStore>().Committer, provider.GetRequiredService<MailboxOptions>(),
             provider.GetRequiredService<MailboxMetrics>(), provider.GetRequiredService<ILoggerFactory>(),
-            provider.GetRequiredService<QuotaNotices>(),
+            provider.GetRequiredService<QuotaNotices>() with { Mail = provider.GetRequiredService<SystemMail>() },
             provider.GetService<IShardHomes>()).WithCollections(provider).WithPreloading(provider));
         services.AddCollections();
         services.AddSingleton(provider => new OpenFolders(

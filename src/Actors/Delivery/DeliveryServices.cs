@@ -11,6 +11,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Translations;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -69,7 +70,11 @@ internal static class DeliveryServices
         .AddSingleton(node => new SenderReports(
             node.Get<RecipientRoutes>(), node.Get<IBodyStore>(), node.Get<ISpoolStore>(), hostName,
             node.Get<OutboundOptions>(), node.Get<OutboundMetrics>(), node.Get<TimeProvider>(),
-            node.Get<ILoggerFactory>()) { Owners = node.Get<MailboxOwners>() });
+            node.Get<ILoggerFactory>())
+        {
+            Owners = node.Get<MailboxOwners>(),
+            Mail = node.Get<SystemMail>(),
+        });
 
     private static T Get<T>(this IServiceProvider node)
         where T : notnull => node.GetRequiredService<T>();

@@ -35,6 +35,9 @@ public sealed record QuotaPolicy
 public sealed record MailboxQuota(string Address, EffectiveLimits Limits, TenantTotal? Total = null)
 {
     internal MoveState Move { get; init; }
+
+    /// <summary>The tag of the user's language, or else of the tenant's, or null.</summary>
+    internal string? Language { get; init; }
 }
 
 /// <summary>
@@ -91,7 +94,7 @@ public sealed class MailboxQuotas : IDisposable
     internal MailboxQuota? Fill(MailboxId mailbox, LimitLevels? levels, long version)
     {
         var quota = levels is null ? null
-            : new MailboxQuota(levels.Name, Of(levels), levels.Total) { Move = levels.Move };
+            : new MailboxQuota(levels.Name, Of(levels), levels.Total) { Move = levels.Move, Language = levels.Language };
         _quotas.Set(mailbox, quota, version);
         return quota;
     }

@@ -1,7 +1,6 @@
-using System.Globalization;
+using MailCluster.Actors.Translations;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MimeKit;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -11,41 +10,31 @@ namespace MailCluster.Actors.Mailboxes;
 /// </summary>
 public static class QuotaNotice
 {
-    /// <summary>Addresses stay in UTF-8 (RFC 6532).</summary>
-    private static readonly FormatOptions Format = new() { NewLineFormat = NewLineFormat.Dos, International = true };
-
     /// <param name="address">Address of the mailbox that gets the notice.</param>
     /// <param name="body">Id of the notice's body, which makes its Message-ID unique.</param>
     /// <param name="used">The bytes in use, not counting this message.</param>
     /// <param name="storage">The quota in bytes.</param>
-    public static byte[] Write(string address, BodyId body, long used, long storage, DateTimeOffset now)
+    public static byte[] Write(string address, BodyId body, long used, long storage, DateTimeOffset now) =>
+        Write(SystemMail.Plain, null, address, body, used, storage, now);
+
+    internal static byte[] Write(
+        SystemMail mail, string? languageTag, string address, BodyId body, long used, long storage, DateTimeOffset now)
     {
+        var language = mail.Languages.Choose(languageTag);
         var domain = address[(address.LastIndexOf('@') + 1)..];
-        var percent = StorageText.Percent(used, storage).ToString(CultureInfo.InvariantCulture);
-        using var message = new MimeMessage
-        {
-            Date = now,
-            Subject = $"Your mailbox is {percent} % full",
-            MessageId = $"quota.{body.Value:X}.{now.ToUnixTimeMilliseconds():X}@{domain}",
-            Body = new TextPart("plain")
-            {
-                ContentTransferEncoding = ContentEncoding.EightBit,
-                Text = $"""
-                    The mailbox {address}
-                    is using {StorageText.Size(used)} of its {StorageText.Size(storage)} quota ({percent} %).
-
-                    When it is full, new mail will be refused. To make room, delete
-                    messages that you no longer need. The space is freed immediately.
-
-                    """,
-            },
-        };
-        message.From.Add(new MailboxAddress(null, $"postmaster@{domain}"));
-        message.To.Add(new MailboxAddress(null, address));
-        message.Headers.Insert(0, HeaderId.ReturnPath, "<>");
-        message.Headers.Add(HeaderId.AutoSubmitted, "auto-generated");
-        using var octets = new MemoryStream();
-        message.WriteTo(Format, octets);
-        return octets.ToArray();
+        var percent = StorageText.Percent(used, storage);
+        string[] paragraphs =
+        [
+            language.Paragraph(
+                "The mailbox {address}\nis using {used} of its {quota} quota ({percent} %).", address,
+                language.Size(used), language.Size(storage), percent),
+            language.Paragraph(
+                "When it is full, new mail will be refused. To make room, delete\n"
+                + "messages that you no longer need. The space is freed immediately."),
+        ];
+        return mail.Write(
+            language, $"postmaster@{domain}", address, language.Text("Your mailbox is {percent} % full", percent),
+            paragraphs, body, now,
+            message => message.MessageId = $"quota.{body.Value:X}.{now.ToUnixTimeMilliseconds():X}@{domain}").Octets;
     }
 }

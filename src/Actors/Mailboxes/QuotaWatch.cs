@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Translations;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -8,7 +9,10 @@ using MailCluster.Shared.Mailboxes;
 namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>The dependencies for sending quota warnings. There is one instance per node.</summary>
-public sealed record QuotaNotices(MailboxQuotas Quotas, IBodyStore Bodies, QuotaMetrics Metrics);
+public sealed record QuotaNotices(MailboxQuotas Quotas, IBodyStore Bodies, QuotaMetrics Metrics)
+{
+    internal SystemMail Mail { get; init; } = SystemMail.Plain;
+}
 
 /// <summary>
 /// Decides whether a loaded mailbox is due a quota warning. The "warned" mark is also kept in the store. It is set by
@@ -82,8 +86,9 @@ internal sealed class QuotaWatch(MailboxId mailbox, QuotaNotices? notices, Mailb
     public (BodyId Body, byte[] Octets, MessageTraits Traits) Write(long used, DateTimeOffset now)
     {
         var body = notices!.Bodies.NextId();
-        return (body, QuotaNotice.Write(quota!.Address, body, used, quota.Limits.Storage.Value!.Value, now),
-            Ascii.IsValid(quota.Address) ? MessageTraits.None : MessageTraits.Utf8Header);
+        var notice = QuotaNotice.Write(
+            notices.Mail, quota!.Language, quota.Address, body, used, quota.Limits.Storage.Value!.Value, now);
+        return (body, notice, Ascii.IsValid(quota.Address) ? MessageTraits.None : MessageTraits.Utf8Header);
     }
 
     /// <summary>Returns the event that goes with the warning.</summary>

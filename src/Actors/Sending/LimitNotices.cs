@@ -1,4 +1,3 @@
-using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
@@ -6,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
-using MimeKit;
+using MailCluster.Shared.Translations;
 
 namespace MailCluster.Actors.Sending;
 
@@ -26,47 +25,6 @@ internal enum LimitNotice
 internal sealed class LimitNotices(
     MailboxOwners owners, SenderReports reports, IBodyStore bodies, IOutboundStore store, TimeProvider time)
 {
-    private const string HeldText =
-        """
-        A message of yours has not been sent to its recipients at other servers,
-        because you or your organization have reached a limit on recipients.
-
-        The message is held until your administrator releases it. Please do not
-        send it again. Further messages may be held too, without another notice
-        in this hour.
-
-        If you have not sent much mail, change your password and tell your
-        administrator.
-
-        """;
-
-    private const string ComplaintsText =
-        """
-        A message of yours has not been sent to its recipients at other servers,
-        because of complaints: recipients have reported your earlier mail as junk.
-
-        All your mail to other servers is held until the operator of this server
-        releases it. Please ask your administrator, and do not send it again.
-
-        If you have sent no such mail, somebody else may be using your account.
-        Change your password.
-
-        """;
-
-    private const string DelayedText =
-        """
-        More mail has arrived for you than the server may forward to other
-        servers, so some of it waits in the queue.
-
-        It is sent as soon as the limit allows. Until then, your automatic replies
-        and notifications to other servers are not sent. The mail that you write
-        yourself is not affected.
-
-        Your administrator can raise the limit. You get this notice at most once
-        in 24 hours.
-
-        """;
-
     /// <summary>
     /// Returns the notice with a count that makes the store refuse a second one, whichever node writes it.
     /// </summary>
@@ -74,11 +32,11 @@ internal sealed class LimitNotices(
     public async ValueTask<SpoolPlan> DraftAsync(LimitNotice notice, AccountId id)
     {
         var (now, isHeld) = (time.GetUtcNow(), notice != LimitNotice.Delayed);
-        var (counter, text) = notice switch
+        var counter = notice switch
         {
-            LimitNotice.Held => (SentCounters.HeldNoticesOf(id), HeldText),
-            LimitNotice.Complaints => (SentCounters.ComplaintNoticesOf(id), ComplaintsText),
-            _ => (SentCounters.DelayNoticesOf(id), DelayedText),
+            LimitNotice.Held => SentCounters.HeldNoticesOf(id),
+            LimitNotice.Complaints => SentCounters.ComplaintNoticesOf(id),
+            _ => SentCounters.DelayNoticesOf(id),
         };
         var (hour, day) = await store.CountSentAsync(counter, now, CancellationToken.None);
         if ((isHeld ? hour : day) > 0 || await owners.FindAsync(id.Mailbox) is not { } user)
@@ -86,15 +44,56 @@ internal sealed class LimitNotices(
             return SpoolPlan.None;
         }
 
-        var body = bodies.NextId();
-        var message = WrittenMessage.Write(
-            new MailboxAddress(null, $"{AddressName.Postmaster}@{user.DomainName}"), user.Address,
-            isHeld ? "Your mail is being held" : "Your forwarded mail is delayed",
-            WrittenMessage.Part("text", "plain", Encoding.ASCII.GetBytes(text), isClean: false),
-            [], body, now, static written => written.Headers[HeaderId.AutoSubmitted] = "auto-generated");
+        var (body, language) = (bodies.NextId(), reports.Mail.LanguageOf(user));
+        var message = reports.Mail.Write(
+            language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address,
+            isHeld ? language.Text("Your mail is being held") : language.Text("Your forwarded mail is delayed"),
+            notice == LimitNotice.Held ? HeldText(language) : isHeld ? ComplaintsText(language) : DelayedText(language),
+            body, now);
         var mail = reports.MailOf(
             message, body, new RecipientVerdict.Local([id.Mailbox]), now,
             MailOrigin.Generated(OriginKind.Notice, user.Tenant, id));
         return mail with { Charges = [new StoreOperation.CountSent(counter, now, 1, 1, isHeld ? 0 : 1)] };
     }
+
+    private static string[] HeldText(Language language) =>
+    [
+        language.Paragraph(
+            "A message of yours has not been sent to its recipients at other servers,\n"
+            + "because you or your organization have reached a limit on recipients."),
+        language.Paragraph(
+            "The message is held until your administrator releases it. Please do not\n"
+            + "send it again. Further messages may be held too, without another notice\n"
+            + "in this hour."),
+        language.Paragraph(
+            "If you have not sent much mail, change your password and tell your\n"
+            + "administrator."),
+    ];
+
+    private static string[] ComplaintsText(Language language) =>
+    [
+        language.Paragraph(
+            "A message of yours has not been sent to its recipients at other servers,\n"
+            + "because of complaints: recipients have reported your earlier mail as junk."),
+        language.Paragraph(
+            "All your mail to other servers is held until the operator of this server\n"
+            + "releases it. Please ask your administrator, and do not send it again."),
+        language.Paragraph(
+            "If you have sent no such mail, somebody else may be using your account.\n"
+            + "Change your password."),
+    ];
+
+    private static string[] DelayedText(Language language) =>
+    [
+        language.Paragraph(
+            "More mail has arrived for you than the server may forward to other\n"
+            + "servers, so some of it waits in the queue."),
+        language.Paragraph(
+            "It is sent as soon as the limit allows. Until then, your automatic replies\n"
+            + "and notifications to other servers are not sent. The mail that you write\n"
+            + "yourself is not affected."),
+        language.Paragraph(
+            "Your administrator can raise the limit. You get this notice at most once\n"
+            + "in 24 hours."),
+    ];
 }

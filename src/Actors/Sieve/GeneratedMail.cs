@@ -3,6 +3,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Text;
+using MailCluster.Shared.Translations;
 using MimeKit;
 
 namespace MailCluster.Actors.Sieve;
@@ -10,23 +11,26 @@ namespace MailCluster.Actors.Sieve;
 /// <summary>Composes the messages of "vacation" (RFC 5230 §5) and "notify" (RFC 5436 §2.7).</summary>
 internal static class GeneratedMail
 {
-    public static WrittenMessage Reply(FilterPlan plan, SieveAction.Vacation action, MailboxAddress from, BodyId body)
+    public static WrittenMessage Reply(
+        Language language, FilterPlan plan, SieveAction.Vacation action, MailboxAddress from, BodyId body)
     {
         var header = WrittenMessage.HeaderOf(plan.Message.Beginning.Span);
         var answered = WrittenMessage.SubjectOf(header);
         var subject = action.Subject is { Length: > 0 } given ? UntrustedText.OneLine(given)
-            : answered.Length > 0 ? $"Auto: {answered}" : "Automated reply";
+            : answered.Length > 0 ? $"Auto: {answered}" : language.Text("Automated reply");
         var content = (action.IsMime ? Entity(action.Reason) : null) ?? Text(action.Reason);
         return WrittenMessage.Write(from, plan.Message.Sender, subject, content, header, body, plan.Now);
     }
 
     public static WrittenMessage Notification(
-        FilterPlan plan, SieveAction.Notify action, MailboxAddress from, string recipient, BodyId body)
+        Language language, FilterPlan plan, SieveAction.Notify action, MailboxAddress from, string recipient,
+        BodyId body)
     {
         var header = WrittenMessage.HeaderOf(plan.Message.Beginning.Span);
         var subject = WrittenMessage.SubjectOf(header);
-        var text = action.Target.Body ?? $"A message has arrived for {plan.Mailbox.Address}.\n\n"
-            + $"From: {UntrustedText.OneLine(header[HeaderId.From] ?? "")}\nSubject: {subject}\n";
+        var text = action.Target.Body ?? language.Text("A message has arrived for {address}.", plan.Mailbox.Address)
+            + $"\n\n{language.Text("From")}: {UntrustedText.OneLine(header[HeaderId.From] ?? "")}\n"
+            + $"{language.Text("Subject")}: {subject}\n";
         return WrittenMessage.Write(
             from, recipient, UntrustedText.OneLine(action.Message ?? action.Target.Subject ?? subject), Text(text), [],
             body, plan.Now,

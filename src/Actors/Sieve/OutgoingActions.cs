@@ -49,8 +49,11 @@ internal sealed class OutgoingActions(
         }
 
         var from = await FromAsync(plan, action.From, recipient);
+        var language = reports.Mail.LanguageOf(
+            await routes.Directory.FindLoginAsync(plan.Mailbox.Address, CancellationToken.None));
         var mail = await reports.ComposeAsync(
-            sender, plan.Mailbox.User, from.Address, plan.Now, body => GeneratedMail.Reply(plan, action, from, body),
+            sender, plan.Mailbox.User, from.Address, plan.Now,
+            body => GeneratedMail.Reply(language, plan, action, from, body),
             persons, isTenants: action.Level != SieveLevel.User);
         if (Add(plan, mail, plan.Rows))
         {
@@ -76,6 +79,8 @@ internal sealed class OutgoingActions(
         }
 
         var from = await FromAsync(plan, action.From, plan.Mailbox.Address);
+        var language = reports.Mail.LanguageOf(
+            await routes.Directory.FindLoginAsync(plan.Mailbox.Address, CancellationToken.None));
         var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
         foreach (var to in action.Target.To.Concat(action.Target.Cc))
         {
@@ -91,7 +96,7 @@ internal sealed class OutgoingActions(
 
             var mail = await reports.ComposeAsync(
                 to, plan.Mailbox.User, from.Address, plan.Now,
-                body => GeneratedMail.Notification(plan, action, from, to, body),
+                body => GeneratedMail.Notification(language, plan, action, from, to, body),
                 persons, isTenants: action.Level != SieveLevel.User);
             var isSent = Add(plan, mail, plan.Rows);
             plan.Report.Add(

@@ -54,6 +54,12 @@ public sealed record AccountRecord(
     /// <summary>The user's full name, or null.</summary>
     internal string? DisplayName { get; init; }
 
+    /// <summary>The tag of the language that the user has chosen, or null.</summary>
+    internal string? Language { get; init; }
+
+    /// <summary>The tag of the tenant's language, or null.</summary>
+    internal string? TenantLanguage { get; init; }
+
     /// <summary>The password works only in the console, and only to choose a new one.</summary>
     internal bool MustChangePassword { get; init; }
 

@@ -31,6 +31,9 @@ public sealed record LimitLevels(
 {
     internal MoveState Move { get; init; }
 
+    /// <summary>The tag of the user's language, or else of the tenant's, or null.</summary>
+    internal string? Language { get; init; }
+
     /// <summary>The tenant's own values for the domain. The public properties have those of the host.</summary>
     internal MailboxLimits OwnDomain { get; init; } = MailboxLimits.Inherited;
 

@@ -31,6 +31,9 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
     /// <inheritdoc cref="AccountRecord.PermanentId"/>
     public long PermanentId { get; init; }
 
+    /// <summary>The tags of the languages that a mailbox user and the user's tenant have chosen.</summary>
+    public (string? Own, string? Tenant) Languages { get; init; }
+
     /// <inheritdoc cref="AccountRecord.VoidBefore"/>
     public DateTimeOffset? VoidBefore { get; init; }
 
@@ -154,6 +157,7 @@ internal sealed class Authenticator(
     {
         ProviderSubject = user.ProviderSubject,
         PermanentId = user.PermanentId,
+        Languages = (user.Language, user.TenantLanguage),
         VoidBefore = user.VoidBefore,
         RequiresProvider = user.RequiresProvider,
     };

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
@@ -9,8 +8,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Translations;
 using MailCluster.Storage.Stores;
-using MimeKit;
 
 namespace MailCluster.Admin.Quarantine;
 
@@ -74,13 +73,10 @@ internal sealed class QuarantineDigest(
             return;
         }
 
-        var (body, text) = (bodies.NextId(), Encoding.UTF8.GetBytes(Describe(user, entries)));
-        var content = WrittenMessage.Part("text", "plain", text, isClean: false);
-        content.ContentType.Charset = "utf-8";
-        var message = WrittenMessage.Write(
-            new MailboxAddress(null, $"{AddressName.Postmaster}@{user.DomainName}"), user.Address,
-            "New messages in your quarantine", content, [], body, now,
-            static written => written.Headers[HeaderId.AutoSubmitted] = "auto-generated");
+        var (body, language) = (bodies.NextId(), reports.Mail.LanguageOf(user));
+        var message = reports.Mail.Write(
+            language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address,
+            language.Text("New messages in your quarantine"), Describe(language, user, entries), body, now);
         var origin = MailOrigin.Generated(OriginKind.Notice, user.Tenant, user.Id);
         if (await spool.AcceptAsync(reports.MailOf(message, body, new([mailbox]), now, origin)))
         {
@@ -88,18 +84,26 @@ internal sealed class QuarantineDigest(
         }
     }
 
-    private string Describe(AccountRecord user, ImmutableArray<QuarantineEntry> entries) => string.Join("\r\n",
-    [
-        "These messages were taken for junk and are kept from your mailbox.",
-        endpoints.WebOrigin is { } origin
-            ? $"To release one, log in at {origin}/console/user/quarantine"
-                + (user.IsShared ? $"?address={Uri.EscapeDataString(user.Address)}" : "")
-            : "Your administrator can release them.",
-        "",
-        .. entries.Take(ListedMax).Select(static entry =>
-            $"From:    {Harmless(entry.Author.Length > 0 ? entry.Author : entry.Row.Envelope.Sender)}\r\n"
-            + $"Subject: {Harmless(entry.Subject)}\r\n"
-            + $"Expires: {entry.Expires.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}\r\n"),
-        entries.Length > ListedMax ? "There are more messages than this list shows.\r\n" : "",
-    ]);
+    private IEnumerable<string> Describe(Language language, AccountRecord user, ImmutableArray<QuarantineEntry> entries)
+    {
+        var query = user.IsShared ? $"?address={Uri.EscapeDataString(user.Address)}" : "";
+        yield return language.Paragraph("These messages were taken for junk and are kept from your mailbox.") + "\n"
+            + (endpoints.WebOrigin is { } origin
+                ? language.Text("To release one, log in at {url}", $"{origin}/console/user/quarantine{query}")
+                : language.Text("Your administrator can release them."));
+
+        string[] labels = [language.Text("From"), language.Text("Subject"), language.Text("Expires")];
+        var width = labels.Max(static label => label.Length) + 2;
+        foreach (var entry in entries.Take(ListedMax))
+        {
+            var author = entry.Author.Length > 0 ? entry.Author : entry.Row.Envelope.Sender;
+            string[] values = [Harmless(author), Harmless(entry.Subject), language.Date(entry.Expires)];
+            yield return string.Join('\n', labels.Zip(values, (label, value) => $"{label}:".PadRight(width) + value));
+        }
+
+        if (entries.Length > ListedMax)
+        {
+            yield return language.Text("There are more messages than this list shows.");
+        }
+    }
 }

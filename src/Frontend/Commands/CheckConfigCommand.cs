@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Actors.Translations;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
@@ -32,7 +33,9 @@ internal static class CheckConfigCommand
                 terminal.Line($"  listens: {name} on {OptionText.Write(endpoints)}");
             }
 
-            foreach (var advice in loaded.Advice)
+            var console = loaded.Options.Console;
+            var languages = new LanguageCatalog(console.Language, console.LanguageDirectory);
+            foreach (var advice in loaded.Advice.Concat(languages.Problems))
             {
                 terminal.Line($"  advice: {advice}");
             }

@@ -62,6 +62,13 @@ internal static class DirectoryFeatures
         {
             Conversion = Conversions.OfMailbox,
         },
+        new(
+            "language",
+            OwnRow(OwnerKind.Tenant, Authority.Tenant, Text("language").OrNull()),
+            OwnRow(OwnerKind.User, Authority.Tenant, Text("language").OrNull()))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
         new("quota and retention", Limits(OwnerKind.Tenant), Limits(OwnerKind.Domain), Limits(OwnerKind.User))
         {
             Conversion = Conversions.OfMailbox,

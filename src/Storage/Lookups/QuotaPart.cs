@@ -9,7 +9,7 @@ internal sealed class QuotaPart(MailboxQuotas quotas) : IAccountPart
     public Action Join(AccountBatch batch, NameUse use)
     {
         var version = quotas.Version;
-        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnnnnnnn", QuotaStore.AccountLevels);
+        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnnnnnnnt", QuotaStore.AccountLevels);
         var usage = use != NameUse.Delivery ? null
             : batch.ForEachAccount(QuotaStore.UsedOctets, "n", static row => row.NumberOrNull(0));
         return () =>

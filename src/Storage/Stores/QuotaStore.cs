@@ -28,7 +28,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     private const string FindAccount =
         $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
         + "t.id, t.total_octets, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
-        + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days "
+        + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days, "
+        + "coalesce(a.language, t.language) "
         + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
 
     public const string SetLimits = "storage_octets = $2, warning_percent = $3, retention_days = $4";
@@ -133,6 +134,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         Move = (MoveState)(row.NumberOrNull(13) ?? 0),
         OwnDomain = Own(row, 14),
         OwnMailbox = Own(row, 16),
+        Language = row.TextOrNull(18),
     };
 
     private static MailboxLimits Own(ISqlRow row, int first) =>

@@ -1,14 +1,14 @@
 using System.Globalization;
-using MailCluster.Shared.Mailboxes;
+using static MailCluster.Web.Hosting.PageText;
 
 namespace MailCluster.Web.Components;
 
 /// <summary>Writes numbers, sizes and times in the same way on every page.</summary>
 internal static class Format
 {
-    public static string Number(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
+    public static string Number(long value) => PageLanguage.Number(value);
 
-    public static string Size(long bytes) => StorageText.Size(bytes);
+    public static string Size(long bytes) => PageLanguage.Size(bytes);
 
     /// <summary>
     /// Writes a size for a form field. It is never rounded, so that saving the form does not change it.
@@ -38,6 +38,6 @@ internal static class Format
 
     public static string Percent(double share) => string.Create(CultureInfo.InvariantCulture, $"{share * 100:0.##}%");
 
-    public static string Time(DateTime utc, bool hasSeconds) =>
-        utc.ToString(hasSeconds ? "yyyy-MM-dd HH:mm:ss" : "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture) + " UTC";
+    public static string Time(DateTime utc, bool hasSeconds) => PageLanguage.Date(new(utc.Ticks, TimeSpan.Zero))
+        + utc.ToString(hasSeconds ? " HH:mm:ss" : " HH:mm", CultureInfo.InvariantCulture) + " UTC";
 }

@@ -104,7 +104,9 @@ public abstract class ConsolePage : ComponentBase
     /// <param name="next">The URL of that page. Default: this page.</param>
     internal PageResult Done(Refusal? refusal, string message, string? next = null) =>
         refusal is not null ? new PageResult.Refused(refusal) : new PageResult.Redirect(
-            next ?? Visit.Url, _warnings is [] ? message : $"{message} Warning: {string.Join(' ', _warnings)}");
+            next ?? Visit.Url,
+            Visit.Language.Message(message) + (_warnings is [] ? ""
+                : " " + PageText.T("Warning: {text}", string.Join(' ', _warnings.Select(Visit.Language.Message)))));
 
     /// <inheritdoc cref="Done(Refusal?, string, string?)"/>
     internal PageResult Done<T>(Outcome<T> outcome, Func<T, string> message, Func<T, string>? next = null)

@@ -73,6 +73,7 @@ internal sealed class PageRenderer(Visit visit, IServiceProvider console, ILogge
     {
         // The request's thread also serves the sockets of mail clients.
         await Task.Yield();
+        PageText.UseLanguageOf(visit);
         await using var renderer = new HtmlRenderer(this, loggers);
         return await renderer.Dispatcher.InvokeAsync(async () =>
             (await renderer.RenderComponentAsync(component, ParameterView.FromDictionary(parameters))).ToHtmlString());

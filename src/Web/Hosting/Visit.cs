@@ -1,17 +1,21 @@
 using System.Net;
+using MailCluster.Actors.Translations;
+using MailCluster.Shared.Translations;
 using MailCluster.Web.Sessions;
 using Microsoft.AspNetCore.Antiforgery;
 
 namespace MailCluster.Web.Hosting;
 
 /// <summary>The state of one request, which the page, its components and the layout share.</summary>
-internal sealed class Visit(HttpContext http, string path)
+internal sealed class Visit(HttpContext http, string path, LanguageCatalog languages)
 {
     public const string TokenField = "token";
     private const string ActionParameter = "do";
+    private const int BrowserLanguagesMax = 20;
 
     private int _ids;
     private string? _token;
+    private Language? _language;
 
     public HttpContext Http => http;
 
@@ -22,7 +26,15 @@ internal sealed class Visit(HttpContext http, string path)
         : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     /// <summary>Null if nobody is logged in.</summary>
-    public ConsoleSession? Session { get; set; }
+    public ConsoleSession? Session
+    {
+        get;
+        set => (field, _language) = (value, null);
+    }
+
+    /// <summary>The language of the response. Administrators get English once they have logged in.</summary>
+    public Language Language => _language ??= Session is { Stage: LoginStage.Complete, Caller.Account: null }
+        ? Language.English : Choose(Session?.Login.Languages.Own, Session?.Login.Languages.Tenant);
 
     public LoginStage Stage => Session?.Stage ?? LoginStage.Anonymous;
 
@@ -65,6 +77,9 @@ internal sealed class Visit(HttpContext http, string path)
         http.Request.Query.Keys.Where(key => key != name && key != ActionParameter)
             .Select(key => (key, Query(key))).Append((name, value)));
 
+    /// <summary>Answers in the language of a user who has not logged in, or who has just chosen another.</summary>
+    public void UseLanguage(string? own, string? tenant) => _language = Choose(own, tenant);
+
     public string ActionUrl(string action) => UrlWith(ActionParameter, action);
 
     /// <summary>Returns an element id that is unique on the page.</summary>
@@ -86,6 +101,11 @@ internal sealed class Visit(HttpContext http, string path)
         IsErrorShown = refused.Field is not null ? refused.Field == field
             : about.Split(',', StringSplitOptions.RemoveEmptyEntries).Append(field)
                 .Any(word => refused.Refusal.Title.Contains(word, StringComparison.OrdinalIgnoreCase));
-        return IsErrorShown ? refused.Refusal.Detail : null;
+        return IsErrorShown ? Language.Message(refused.Refusal.Detail) : null;
     }
+
+    private Language Choose(string? own, string? tenant) => languages.Choose(
+        http.Request.GetTypedHeaders().AcceptLanguage.Take(BrowserLanguagesMax)
+            .Where(static wanted => wanted.Quality is not 0).OrderByDescending(static wanted => wanted.Quality ?? 1)
+            .Select(static wanted => wanted.Value.Value).Prepend(own).Append(tenant));
 }

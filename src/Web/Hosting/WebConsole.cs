@@ -1,5 +1,6 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;
 using MailCluster.Web.Sessions;
 
@@ -19,12 +20,14 @@ internal sealed class WebConsole : IDisposable
     private readonly ILogger _log;
     private readonly ConsoleAssets _assets;
     private readonly ConsoleServices _services;
+    private readonly LanguageCatalog _languages;
     private readonly UploadSlots _uploads = new();
 
     public WebConsole(IServiceProvider node, ConsoleSettings settings)
     {
         _loggers = node.GetRequiredService<ILoggerFactory>();
         _log = _loggers.CreateLogger("MailCluster.Console");
+        _languages = node.GetRequiredService<SystemMail>().Languages;
         _assets = new ConsoleAssets(settings, _log);
         _services = new ConsoleServices(node, settings, _assets);
     }
@@ -32,7 +35,7 @@ internal sealed class WebConsole : IDisposable
     public async Task InvokeAsync(HttpContext http)
     {
         _ = (http.Request.PathBase + http.Request.Path).StartsWithSegments(Urls.Root, out var rest);
-        var visit = new Visit(http, "/" + rest.Value?.Trim('/'));
+        var visit = new Visit(http, "/" + rest.Value?.Trim('/'), _languages);
         var renderer = new PageRenderer(visit, _services, _loggers);
         AddHeaders(http.Response.Headers, http.Request.IsHttps);
         try

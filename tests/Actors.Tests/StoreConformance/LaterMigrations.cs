@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoLanguage +
         UndoParties +
         UndoProviderOptions +
         UndoImportOwners +
@@ -225,4 +226,7 @@ internal static class LaterMigrations
 
     private const string UndoSecrets =
         "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";
+
+    private const string UndoLanguage =
+        "ALTER TABLE account DROP COLUMN language; ALTER TABLE tenant DROP COLUMN language; ";
 }

@@ -70,7 +70,7 @@ public sealed class SqliteSealingTests(SqliteSealingNode node) : SealingSuite(no
             (await many).Count(one => one.Refusal == Authenticator.Wrong), 4, 2 * LoginAttempts.ChecksPerSource);
 
         Task<Outcome<string>> TryAsync(string client, Task<Outcome<string>> check) => attempts.RunAsync(
-            new(new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(client) } }, "/login"),
+            new(new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(client) } }, "/login", new()),
             $"ann@{Domain}", () => check);
     }
 

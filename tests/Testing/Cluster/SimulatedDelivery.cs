@@ -12,6 +12,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Translations;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -28,7 +29,7 @@ internal static class SimulatedDelivery
         where TSpool : class, ISpoolStore, IOutboundStore
     {
         var settings = own.OfType<SimulatedSettings>().FirstOrDefault() ?? new(region.Time);
-        var services = new ServiceCollection().AddDelivery("mx.example.test")
+        var services = new ServiceCollection().AddDelivery("mx.example.test").AddSingleton(SystemMail.Plain)
             .AddSingleton(region).AddSingleton(region.Shards.System).AddSingleton(region.Committer)
             .AddSingleton(region.Time).AddSingleton(meters).AddSingleton(log)
             .AddSingleton(typeof(ILogger<>), typeof(Logger<>))

@@ -3,6 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Shared.Translations;
 using MimeKit;
 
 namespace MailCluster.Actors.Outbound.Reports;
@@ -70,13 +71,19 @@ public static class AutomaticReply
     /// <param name="address">The user's address.</param>
     /// <param name="body">The body id of the reply, which makes its Message-ID unique.</param>
     public static WrittenMessage Write(
-        AutoReply reply, ReadOnlySpan<byte> octets, string sender, string address, BodyId body, DateTimeOffset now)
+        AutoReply reply, ReadOnlySpan<byte> octets, string sender, string address, BodyId body, DateTimeOffset now) =>
+        Write(Language.English, reply, octets, sender, address, body, now);
+
+    /// <summary>The reply is the user's own mail, so it does not name the provider.</summary>
+    internal static WrittenMessage Write(
+        Language language, AutoReply reply, ReadOnlySpan<byte> octets, string sender, string address, BodyId body,
+        DateTimeOffset now)
     {
         var header = WrittenMessage.HeaderOf(octets);
         var answered = WrittenMessage.SubjectOf(header);
         var subject = reply.Subject.Length > 0 ? UntrustedText.OneLine(reply.Subject)
-            : answered.Length > 0 ? $"Automatic reply: {answered}"
-            : "Automatic reply";
+            : answered.Length > 0 ? language.Text("Automatic reply: {subject}", answered)
+            : language.Text("Automatic reply");
         var from = new MailboxAddress(null, address);
         var text = WrittenMessage.Part(
             "text", "plain", Encoding.UTF8.GetBytes(reply.Text), WrittenMessage.NeedsSmtpUtf8(from, sender));

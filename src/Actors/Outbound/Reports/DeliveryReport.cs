@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using MailCluster.Actors.Translations;
 using MailCluster.Shared;
+using MailCluster.Shared.Translations;
 using MimeKit;
 
 namespace MailCluster.Actors.Outbound.Reports;
@@ -24,7 +26,13 @@ public static class DeliveryReport
     /// </param>
     /// <param name="body">The body id of the DSN, which makes its Message-ID unique.</param>
     public static WrittenMessage Write(
-        ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, BodyId body, DateTimeOffset now)
+        ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, BodyId body, DateTimeOffset now) =>
+        Write(SystemMail.Plain, Language.English, message, recipients, body, now);
+
+    /// <summary>Translates only the subject and the first part, because programs read the others.</summary>
+    internal static WrittenMessage Write(
+        SystemMail mail, Language language, ReportedMessage message, ImmutableArray<ReportedRecipient> recipients,
+        BodyId body, DateTimeOffset now)
     {
         if (recipients.IsDefaultOrEmpty || message.Sender.Length == 0)
         {
@@ -37,11 +45,10 @@ public static class DeliveryReport
         var gravest = recipients.Min(x => x.Action);
 
         // Replies to the From address must reach a person (RFC 3464 §2).
-        var from = new MailboxAddress("Mail delivery", $"postmaster@{message.HostName}");
+        var from = new MailboxAddress(
+            mail.Provider.OwnName ?? language.Text("Mail delivery"), $"postmaster@{message.HostName}");
         var isClean = WrittenMessage.NeedsSmtpUtf8(from, message.Sender);
-        var text = Encoding.UTF8.GetBytes(ReportText.Write(message, recipients, subject));
-        var people = WrittenMessage.Part("text", "plain", text, isClean);
-        people.ContentType.Charset = "utf-8";
+        var people = mail.TextPart(language, ReportText.Write(language, message, recipients, subject), isClean);
         var isInternational = message.IsSmtpUtf8 && recipients.Any(HasUtf8);
         var status = DeliveryStatus.Write(message, recipients, isInternational);
         var programs = WrittenMessage.Part(
@@ -59,7 +66,7 @@ public static class DeliveryReport
         }
 
         return WrittenMessage.Write(
-            from, message.Sender, ReportText.Subject(gravest, subject), report, header, body, now);
+            from, message.Sender, ReportText.Subject(language, gravest, subject), report, header, body, now);
     }
 
     private static ImmutableArray<ReportedRecipient> WithinBudget(ImmutableArray<ReportedRecipient> recipients)

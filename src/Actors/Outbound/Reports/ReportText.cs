@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using MailCluster.Shared.Translations;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
@@ -13,76 +14,69 @@ internal static class ReportText
     private const int LineCharactersMax = 78;
 
     /// <param name="subject">The subject of the original message, or empty if it has none.</param>
-    public static string Subject(ReportedAction gravest, string subject)
+    public static string Subject(Language language, ReportedAction gravest, string subject)
     {
-        var what = gravest switch
+        subject = subject.Length == 0 ? language.Text("your message") : subject;
+        return gravest switch
         {
-            ReportedAction.Failed => "Not delivered",
-            ReportedAction.Delayed => "Not delivered yet",
-            ReportedAction.Delivered => "Delivered",
-            _ => "Forwarded",
+            ReportedAction.Failed => language.Text("Not delivered: {subject}", subject),
+            ReportedAction.Delayed => language.Text("Not delivered yet: {subject}", subject),
+            ReportedAction.Delivered => language.Text("Delivered: {subject}", subject),
+            _ => language.Text("Forwarded: {subject}", subject),
         };
-        return subject.Length == 0 ? $"{what}: your message" : $"{what}: {subject}";
     }
 
-    public static string Write(ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, string subject)
+    public static string Write(
+        Language language, ReportedMessage message, ImmutableArray<ReportedRecipient> recipients, string subject)
     {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"""
-            This is an automatic report from the mail server {message.HostName}.
-            It concerns the message that you sent on {Time(message.Arrived)}
-
-            """);
-        text.Append(subject.Length == 0 ? "without a subject.\n" : $"with the subject \"{subject}\".\n");
-        foreach (var recipient in recipients)
-        {
-            text.Append('\n');
-            Write(text, recipient);
-        }
-
-        text.Append("\nTechnical details follow. Your message, or its header, is attached.\n");
-        return text.ToString();
+        var sent = Time(language, message.Arrived);
+        string[] lines =
+        [
+            language.Text("This is an automatic report from the mail server {host}.", message.HostName),
+            subject.Length == 0
+                ? language.Paragraph("It concerns the message that you sent on {time}\nwithout a subject.", sent)
+                : language.Paragraph(
+                    "It concerns the message that you sent on {time}\nwith the subject \"{subject}\".", sent, subject),
+            .. recipients.Select(recipient => "\n" + Describe(language, recipient)),
+            "",
+            language.Paragraph("Technical details follow. Your message, or its header, is attached."),
+        ];
+        return string.Join('\n', lines) + "\n";
     }
 
-    private static void Write(StringBuilder text, ReportedRecipient recipient)
+    private static string Describe(Language language, ReportedRecipient recipient)
     {
         var address = $"\n\n{Indent}{UntrustedText.OneLine(recipient.Address)}\n\n";
         var host = string.IsNullOrEmpty(recipient.Host) ? null : UntrustedText.OneLine(recipient.Host);
-        switch (recipient.Action)
+        return recipient.Action switch
         {
-            case ReportedAction.Failed:
-                text.Append("Your message could not be delivered to").Append(address)
-                    .Append(Reason(recipient, host)).Append("No further attempts will be made.\n");
-                break;
-            case ReportedAction.Delayed:
-                text.Append("Your message has not yet been delivered to").Append(address)
-                    .Append(Reason(recipient, host))
-                    .Append("You do not need to resend it. The server will keep trying");
-                text.Append(recipient.TriedUntil is { } until ? $"\nuntil {Time(until)}.\n" : ".\n");
-                break;
-            case ReportedAction.Relayed:
-                text.Append("The server ").Append(host ?? "of the recipient").Append(" accepted your message for")
-                    .Append(address).Append("That server does not confirm delivery. You will be notified\n")
-                    .Append("only if delivery fails.\n");
-                break;
-            case ReportedAction.Expanded:
-                text.Append("Your message was forwarded to several addresses by the alias").Append(address)
-                    .Append("You will be notified if delivery to one of them fails.\n");
-                break;
-            default:
-                text.Append("Your message was delivered to").Append(address);
-                break;
-        }
+            ReportedAction.Failed => language.Text("Your message could not be delivered to") + address
+                + Reason(language, recipient, host) + language.Text("No further attempts will be made."),
+            ReportedAction.Delayed => language.Text("Your message has not yet been delivered to") + address
+                + Reason(language, recipient, host) + (recipient.TriedUntil is { } until
+                    ? language.Paragraph(
+                        "You do not need to resend it. The server will keep trying\nuntil {time}.",
+                        Time(language, until))
+                    : language.Paragraph("You do not need to resend it. The server will keep trying.")),
+            ReportedAction.Relayed => (host is null
+                    ? language.Text("The server of the recipient accepted your message for")
+                    : language.Text("The server {host} accepted your message for", host))
+                + address + language.Paragraph(
+                    "That server does not confirm delivery. You will be notified\nonly if delivery fails."),
+            ReportedAction.Expanded => language.Text("Your message was forwarded to several addresses by the alias")
+                + address + language.Paragraph("You will be notified if delivery to one of them fails."),
+            _ => language.Text("Your message was delivered to") + address[..^1],
+        };
     }
 
     /// <summary>Returns the paragraph that gives the reason, followed by an empty line.</summary>
-    private static string Reason(ReportedRecipient recipient, string? host)
+    private static string Reason(Language language, ReportedRecipient recipient, string? host)
     {
         var reply = UntrustedText.OneLine(recipient.Reply.ToString()).Trim();
-        return reply.Length == 0 ? string.Empty
-            : recipient.Reply.Code != 0
-                ? $"because the server {host ?? "of the recipient"} said:\n\n{Wrapped(reply)}\n\n"
-            : $"because:\n\n{Wrapped(reply)}\n\n";
+        var lead = recipient.Reply.Code == 0 ? language.Text("because:")
+            : host is null ? language.Text("because the server of the recipient said:")
+            : language.Text("because the server {host} said:", host);
+        return reply.Length == 0 ? string.Empty : $"{lead}\n\n{Wrapped(reply)}\n\n";
     }
 
     private static string Wrapped(string words)
@@ -105,6 +99,7 @@ internal static class ReportText
         return text.ToString();
     }
 
-    private static string Time(DateTimeOffset time) =>
-        time.ToUniversalTime().ToString("d MMMM yyyy, HH:mm 'UTC'", CultureInfo.InvariantCulture);
+    private static string Time(Language language, DateTimeOffset time) => language.Tag == Language.English.Tag
+        ? time.ToUniversalTime().ToString("d MMMM yyyy, HH:mm 'UTC'", CultureInfo.InvariantCulture)
+        : language.Date(time) + time.ToUniversalTime().ToString(", HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }

@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Translations;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -40,6 +41,8 @@ public sealed class SenderReports(
 
     /// <summary>If null, a mailbox is taken to belong to the tenant of the address that it was reached by.</summary>
     internal MailboxOwners? Owners { get; init; }
+
+    internal SystemMail Mail { get; init; } = SystemMail.Plain;
 
     /// <param name="copies">Copies of one message.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -121,11 +124,15 @@ public sealed class SenderReports(
             return SpoolPlan.None;
         }
 
-        var body = bodies.NextId();
-        var report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsMax), due, body, now);
+        // A sender at another server is no customer of the provider, and gets English.
+        var reader = Owners is not null && to.Mailboxes is [var mailbox, ..] ? await Owners.FindAsync(mailbox) : null;
+        var (body, mail) = (bodies.NextId(), reader is null ? SystemMail.Plain : Mail);
+        var report = DeliveryReport.Write(
+            mail, mail.LanguageOf(reader), await MessageAsync(first, ReturnedOctetsMax), due, body, now);
         if (report.Octets.Length > BodyLayout.HeadOctetsMax)
         {
-            report = DeliveryReport.Write(await MessageAsync(first, ReturnedOctetsMin), due, body, now);
+            report = DeliveryReport.Write(
+                mail, mail.LanguageOf(reader), await MessageAsync(first, ReturnedOctetsMin), due, body, now);
         }
 
         // A DSN quotes the header, so it needs the same protection as the message (RFC 8689 §5).
@@ -156,7 +163,8 @@ public sealed class SenderReports(
         var persons = Owners is null
             ? ActingPersons.None : await Owners.FindPersonsAsync(Acting.PersonsOf(reply.SetBy), user.Tenant);
         return await ComposeAsync(
-            sender, user, from, now, body => AutomaticReply.Write(reply, header.Span, sender, from, body, now),
+            sender, user, from, now,
+            body => AutomaticReply.Write(Mail.LanguageOf(account), reply, header.Span, sender, from, body, now),
             persons);
     }
 
