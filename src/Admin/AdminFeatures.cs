@@ -29,6 +29,7 @@ using MailCluster.Admin.Inventories;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Learning;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.MasterLogins;
 using MailCluster.Admin.Moves;
@@ -138,6 +139,8 @@ internal static class AdminFeatures
         new([typeof(ArchiveOperations)], ArchiveEndpoints.Map, () => ArchiveJson.Default, ArchiveCommand.AddTo),
         new([typeof(ContainmentOperations), typeof(ContainmentStore), typeof(SetUpStore)],
             ContainmentEndpoints.Map, () => ContainmentJson.Default, ContainmentCommand.AddTo),
+        new([typeof(LockOperations), typeof(HostLockStore), typeof(TerminationOperations), typeof(TerminationStore)],
+            LifecycleEndpoints.Map, () => LifecycleJson.Default, LifecycleCommands.AddTo),
         new([typeof(MasterLoginOperations), typeof(MasterLoginStore)], MasterLoginEndpoints.Map,
             () => MasterLoginJson.Default, MasterLoginCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),

@@ -10,6 +10,7 @@ using MailCluster.Admin.Audit;
 using MailCluster.Admin.Dkim;
 using MailCluster.Admin.DnsRecords;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Uploads;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge;
@@ -194,6 +195,9 @@ internal static class Composition
     private static void AddJobs(IServiceCollection services, MailClusterOptions options, IMailStore store)
     {
         services.AddJobRunner(store);
+        services.AddSingleton(options.Quota.Removed).AddJobs<IServiceProvider>(static provider =>
+            TerminationOperations.CreateJobs(
+                provider.GetRequiredService<TerminationStore>(), provider.GetRequiredService<HostLockStore>()));
         services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
         services.AddSingleton<DkimActivation>().AddJobs<DkimActivation>(static keys => [keys.CreateJob()]);
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);

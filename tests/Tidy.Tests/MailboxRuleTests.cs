@@ -21,6 +21,9 @@ public sealed partial class MailboxRuleTests
         // These erase what no mailbox shows.
         "removed-messages", "removed-users", "unused-bodies", "object-deletion", "junk-expiry",
 
+        // These end a state that the host has set.
+        "terminated-tenants", "lifted-locks",
+
         // These change how mail is stored or indexed, but not the mail.
         "text-index", "text-index-purge", "body-move", "vacuum", "counter-merge", "autovacuum-settings",
 

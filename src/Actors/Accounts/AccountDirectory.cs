@@ -361,9 +361,10 @@ public sealed class AccountDirectory : IDisposable
                 ? await _cache.PrefetchAsync(level, UseFor(sender), cancellationToken) : read;
             var mayPassOn = JunkControl.RelayTarget.Accepts(target.Name.LocalPart);
             var domain = await _cache.FindDomainAsync(target.Name.Domain, read, cancellationToken);
-            if (target.Confined is { } confined && domain?.Tenant != confined.Tenant)
+            if (await FindKeeperAsync(target, domain, cancellationToken) is { } keeper)
             {
-                expansion.Keep(confined);
+                expansion.Reach(keeper.Tenant, keeper);
+                expansion.Keep(keeper);
                 continue;
             }
 
@@ -412,6 +413,18 @@ public sealed class AccountDirectory : IDisposable
 
         return expansion;
     }
+
+    /// <summary>
+    /// Returns the user who gets the mail in place of a target that it may not go to, or null. A locked tenant's mail
+    /// for a remote target waits in the queue, but that for another tenant would be delivered at once.
+    /// </summary>
+    private async ValueTask<AccountRecord?> FindKeeperAsync(
+        AliasExpansion.Target target, DomainRecord? domain, CancellationToken cancellationToken) =>
+        target.Confined is { } confined && domain?.Tenant != confined.Tenant ? confined
+        : domain is not null && domain.Tenant != target.Route.Tenant
+            && await _cache.FindDomainAsync(target.AliasDomain, cancellationToken) is { TenantLock: HostLock.Locked }
+            && AddressName.TryFold(AddressName.Postmaster, target.AliasDomain, out var postmaster)
+            ? (await _cache.FindNameAsync(postmaster, cancellationToken)).Account : null;
 
     private async ValueTask<RecipientVerdict> ExpandAsync(
         AddressName origin, string spelling, NameEntry first, ProvedSender? sender, CancellationToken cancellationToken)

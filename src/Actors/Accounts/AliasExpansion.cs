@@ -73,6 +73,12 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route,
         AccountRecord? forwarder = null)
     {
+        if (forwarder is { IsLocked: true })
+        {
+            Keep(forwarder);
+            return;
+        }
+
         if (Sender is { } sender && alias.Group?.Admits(sender) == false)
         {
             // A user who forwards to the group keeps the mail that the group does not accept.
@@ -114,7 +120,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
                 _targets.Enqueue(new Target(
                     target, isSameName ? new(spelling, target.Domain) : path, depth + 1, target == name, owner)
                 {
-                    Route = route, IsWildcard = isSameName, Confined = confined,
+                    Route = route, IsWildcard = isSameName, Confined = confined, AliasDomain = name.Domain,
                 });
             }
         }
@@ -212,6 +218,9 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         public bool IsWildcard { get; init; }
 
         public MailRoute Route { get; init; }
+
+        /// <summary>The domain of the alias that lists the target.</summary>
+        public required string AliasDomain { get; init; }
 
         /// <summary>The user whose forwarding led here, if that user may not forward outside the tenant.</summary>
         public AccountRecord? Confined { get; init; }

@@ -47,6 +47,12 @@ internal sealed class MailboxOwners(AccountDirectory directory, MailboxQuotas ma
     }
 
     public async ValueTask<bool> IsSuspendedAsync(TenantId tenant) =>
+        await FindAnyDomainAsync(tenant) is { IsTenantSuspended: true };
+
+    public async ValueTask<bool> IsLockedAsync(TenantId tenant) =>
+        await FindAnyDomainAsync(tenant) is { TenantLock: not HostLock.None };
+
+    private async ValueTask<DomainRecord?> FindAnyDomainAsync(TenantId tenant) =>
         await tenants.ListDomainsAsync(tenant, 1, CancellationToken.None) is [var domain]
-        && await directory.IsTenantSuspendedAsync(domain, CancellationToken.None);
+            ? await directory.FindHostedAsync(domain, CancellationToken.None) : null;
 }

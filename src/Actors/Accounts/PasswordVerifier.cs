@@ -252,6 +252,7 @@ public sealed class PasswordVerifier : IDisposable
             Password = account.PasswordStamp,
             SwitchedOff = account.SwitchedOff,
             IsClosed = account.IsClosed,
+            IsLocked = account.IsLocked,
         };
 
     /// <summary>

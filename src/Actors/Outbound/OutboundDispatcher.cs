@@ -19,7 +19,7 @@ namespace MailCluster.Actors.Outbound;
 /// Sends queued copies and records each result in one write batch with its bounce or other DSN. A successful delivery
 /// is always recorded, whichever node owns the domain by then. Only the current owner can record a failed attempt.
 /// </summary>
-internal sealed class OutboundDispatcher(
+internal sealed partial class OutboundDispatcher(
     IRemoteTransport transport,
     IOutboundStore store,
     ICommitter committer,
@@ -521,7 +521,12 @@ internal sealed class OutboundDispatcher(
         while (GuardOf(domain) is { } guard)
         {
             var page = await store.ListLateAsync(domain, before, without, LatePage, CancellationToken.None);
-            foreach (var rows in page.GroupBy(static row => (row.Body, row.Envelope.Sender, row.Remote!.HasFailed)))
+            if (await WithoutLockedAsync(page) is not { } late)
+            {
+                return;
+            }
+
+            foreach (var rows in late.GroupBy(static row => (row.Body, row.Envelope.Sender, row.Remote!.HasFailed)))
             {
                 var reply = isOver ? Overdue(unreachable.Reply) : unreachable.Reply;
                 List<ReportedCopy> copies = [.. rows.Select(row => new ReportedCopy(row, unreachable.Host, reply))];

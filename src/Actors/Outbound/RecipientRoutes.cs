@@ -187,6 +187,9 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     internal async ValueTask<bool> IsSuspendedAsync(string address, CancellationToken cancellationToken) =>
         PathOf(address) is { } path && await directory.IsSuspendedAsync(path, cancellationToken);
 
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<bool> IsLockedAsync(SaslIdentity user) => (await StateOfAsync(user)).IsLocked;
+
     /// <summary>Resolves to the user's own mailbox, ignoring suspension and forwarding.</summary>
     internal async ValueTask<RecipientVerdict> MailboxOfAsync(string user, CancellationToken cancellationToken) =>
         await directory.FindLoginAsync(user, cancellationToken) is { } account

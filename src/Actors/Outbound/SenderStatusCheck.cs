@@ -31,6 +31,8 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
     private static readonly RemoteReply NotChecked =
         new(0, "4.3.0", "The account that sends or forwards this message could not be checked");
 
+    public LockedMail Locked { get; } = new(directory, owners);
+
     /// <returns>The rows that may be sent, or the end of the attempt if nothing is to be sent now.</returns>
     public async ValueTask<(ImmutableArray<SpoolRow> Allowed, SendEnd? End)> DeferBlockedAsync(
         ImmutableArray<SpoolRow> rows, OutboundDispatcher dispatcher)
@@ -44,7 +46,9 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         foreach (var blocked in checks.Where(static check => check.Obstacle is not null)
             .GroupBy(static check => check.Obstacle!, static check => check.Row))
         {
-            if (await dispatcher.DeferAsync([.. blocked], "", blocked.Key) is SendEnd.Untouched notWritten)
+            var end = blocked.Key == LockedMail.Reply
+                ? await dispatcher.KeepAsync([.. blocked]) : await dispatcher.DeferAsync([.. blocked], "", blocked.Key);
+            if (end is SendEnd.Untouched notWritten)
             {
                 return ([], notWritten);
             }
@@ -60,6 +64,11 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
     {
         try
         {
+            if (await Locked.MustWaitAsync(row))
+            {
+                return LockedMail.Reply;
+            }
+
             if (row.Remote!.Clearance?.Route is { Kind: RouteKind.Archive } archive)
             {
                 return await owners.IsSuspendedAsync(archive.Tenant) ? Suspended : null;

@@ -34,6 +34,7 @@ internal sealed class OutgoingActions(
         var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
         var why = plan.Message.IsJunk ? Junk
             : !MayAnswer(plan) ? Forged
+            : await routes.IsLockedAsync(plan.Mailbox.User) ? Redirects.Locked
             : action.Level == SieveLevel.User && !await routes.MaySendAsync(plan.Mailbox.User, persons.State)
                 ? SendingOff
             : hindrance != ReplyHindrance.None ? Describe(hindrance)
@@ -85,7 +86,8 @@ internal sealed class OutgoingActions(
         foreach (var to in action.Target.To.Concat(action.Target.Cc))
         {
             // A notification can quote the message, so it counts as forwarding too.
-            var obstacle = action.Level != SieveLevel.User ? null
+            var obstacle = await routes.IsLockedAsync(plan.Mailbox.User) ? Redirects.Locked
+                : action.Level != SieveLevel.User ? null
                 : !await routes.MaySendAsync(plan.Mailbox.User, persons.State) ? SendingOff
                 : !await routes.MayForwardAsync(plan.Mailbox.User, persons.State, to) ? Redirects.ForwardingOff : null;
             if (obstacle is not null)

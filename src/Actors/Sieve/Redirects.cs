@@ -5,6 +5,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
@@ -22,6 +23,7 @@ internal sealed class Redirects(
     ArchiveCopies archive, MailboxOwners owners)
 {
     public const string ForwardingOff = "forwarding to outside addresses is turned off";
+    public const string Locked = "the host has locked the mailbox";
 
     /// <summary>Sender lists are matched against no more From addresses than this.</summary>
     private const int AuthorsMax = 10;
@@ -50,10 +52,9 @@ internal sealed class Redirects(
         }
 
         var persons = await owners.FindPersonsAsync(action.Persons, plan.Mailbox.Tenant);
-        if (action.Level == SieveLevel.User
-            && !await routes.MayForwardAsync(plan.Mailbox.User, persons.State, action.Address))
+        if (await FindObstacleAsync(plan.Mailbox.User, persons, action) is { } obstacle)
         {
-            Keep(plan, action, SieveEffect.Skipped, ForwardingOff);
+            Keep(plan, action, SieveEffect.Skipped, obstacle);
             return;
         }
 
@@ -96,6 +97,12 @@ internal sealed class Redirects(
         plan.Marks.AddRange(pass.Marks);
         plan.Report.Add(SieveEffect.Redirected, $"redirected to <{action.Address}>");
     }
+
+    private async ValueTask<string?> FindObstacleAsync(
+        SaslIdentity user, ActingPersons persons, SieveAction.Redirect action) =>
+        action.Level != SieveLevel.Host && await routes.IsLockedAsync(user) ? Locked
+        : action.Level == SieveLevel.User && !await routes.MayForwardAsync(user, persons.State, action.Address)
+            ? ForwardingOff : null;
 
     /// <summary>Resolves the target, without the users who block the mail of another tenant (invariant I12).</summary>
     private async ValueTask<RecipientVerdict> ResolveAsync(

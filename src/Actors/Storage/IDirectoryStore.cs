@@ -10,6 +10,8 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 {
     internal bool IsTenantSuspended { get; init; }
 
+    internal HostLock TenantLock { get; init; }
+
     /// <summary>The stored form of the domain's <see cref="JunkControl.RelayTarget"/>, or null for none.</summary>
     internal string? Relay { get; init; }
 
@@ -84,7 +86,12 @@ public sealed record AccountRecord(
     /// <summary>The switches that are off for the user, including those that follow the tenant's default.</summary>
     internal UserSwitches SwitchedOff { get; init; }
 
-    internal AccountState State => AccountState.Of(SwitchedOff, IsContained, Suspended, IsClosed);
+    /// <summary>The lock of the user or of the tenant.</summary>
+    internal HostLock Lock { get; init; }
+
+    internal bool IsLocked => Lock != HostLock.None;
+
+    internal AccountState State => AccountState.Of(SwitchedOff, IsContained, Suspended, IsClosed, IsLocked);
 
     internal bool MaySend => (SwitchedOff & UserSwitches.Sending) == 0;
 
@@ -100,7 +107,7 @@ public sealed record AccountRecord(
     /// <summary>A move has closed the mailbox, so that no client sees or changes an incomplete copy.</summary>
     internal bool IsClosed => !MailboxRules.Allows(MailboxAction.Open, Move);
 
-    internal bool Allows(MailboxAction action) => MailboxRules.Allows(action, Move, Suspended);
+    internal bool Allows(MailboxAction action) => MailboxRules.Allows(action, Move, Suspended, IsLocked);
 
     internal bool HasSecondFactor { get; init; }
 

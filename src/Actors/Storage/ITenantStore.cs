@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Storage;
 
@@ -29,6 +30,8 @@ public sealed record TenantTerms(
 
 public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains)
 {
+    internal HostLock Lock { get; init; }
+
     internal bool RequiresSecondFactor { get; init; }
 
     internal long PermanentId { get; init; }

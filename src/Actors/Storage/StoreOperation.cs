@@ -298,6 +298,9 @@ public abstract record StoreOperation
     /// <summary>Deletes the counts of a DMARC or TLS report, in the write batch that queues the report.</summary>
     internal sealed record TakeReportCounts(ImmutableArray<long> Ids) : StoreOperation;
 
+    /// <summary>Sets the time from which a copy expires. It accompanies a <see cref="DeferSpooled"/>.</summary>
+    internal sealed record RestartLifetime(SpoolId Id, DateTimeOffset Now) : StoreOperation;
+
     /// <summary>Records that an address has not accepted a DMARC or TLS report, so that it gets no more.</summary>
     internal sealed record RecordReportRefusal(string Address, DateTimeOffset Now) : StoreOperation;
 

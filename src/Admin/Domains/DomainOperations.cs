@@ -73,6 +73,11 @@ internal sealed class DomainOperations(
         }
 
         var tenant = domain.Tenant ?? domain.Name;
+        if (await lookup.RefuseTerminatedAsync(caller, tenant, domain.Name, cancellationToken) is { } ended)
+        {
+            return ended;
+        }
+
         var isNewTenant = await tenants.FindAsync(tenant, cancellationToken) is null;
         using var audit = caller.Audit("domain.add", null, domain.Name).Set("tenant", null, tenant);
         audit.NewTenant = tenant;

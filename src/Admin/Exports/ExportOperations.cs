@@ -13,7 +13,7 @@ namespace MailCluster.Admin.Exports;
 /// </summary>
 internal sealed class ExportOperations(
     CallerDirectory lookup, IMailStore store, ExportStore exports, ICollectionStore collections, AuditLog auditLog,
-    ISieveScripts scripts, SettingsStore settings, TimeProvider time)
+    ISieveScripts scripts, SettingsStore settings, HostLockStore locks, TimeProvider time)
 {
     private readonly ExportSlots _slots = new();
 
@@ -90,6 +90,13 @@ internal sealed class ExportOperations(
     private async Task<Outcome<MailExport>> StartAsync(
         Caller caller, ExportPlan plan, AuditScope audit, CancellationToken cancellationToken)
     {
+        var locked = plan.User is not { } user ? await locks.FindLockedUserAsync(plan.Tenant.Id, cancellationToken)
+            : user.IsLocked ? user.Address : null;
+        if (caller.RequireUnlocked(locked) is { } refusal)
+        {
+            return refusal;
+        }
+
         if (!_slots.TryTake(caller.Tenant))
         {
             return new Refusal(RefusalKind.Busy, "Too many exports", "Try again when another export has finished.");

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Switches;
@@ -76,6 +77,8 @@ internal sealed class SettingsImportOperations(
             ? Refusal.Upgrading(
                 "Older nodes would ignore the host's switches and the tenant's own limits. Upgrade all nodes.")
             : ProviderRules.RequireUpgrade(cluster, rows)
+                ?? (rows.Exists(static row => row.ContainsKey("message"))
+                    ? LockOperations.RequireUpgrade(cluster) : null)
                 ?? SwitchOperations.RequireUpgrade(cluster, SwitchedOffBy(rows));
 
     private static List<SavedRow> RowsOf(SettingsImport import) =>

@@ -64,7 +64,7 @@ internal sealed class BearerTokens(AdminToken file, TokenStore store, TimeProvid
         return new Caller((Role)row.Role, row.Tenant, $"token {row.Name}")
         {
             CanWrite = row.CanWrite, Expires = row.Expires, IsForScimOnly = isForScim || row.IsForScim,
-            Maker = row.Maker, IsStopped = row.IsStopped,
+            Maker = row.Maker, IsStopped = row.IsStopped, IsLockedByHost = row.IsTenantLocked,
         };
     }
 }

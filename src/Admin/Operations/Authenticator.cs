@@ -141,7 +141,10 @@ internal sealed class Authenticator(
 
     private static Login? Of(AdministratorRow? row) => row is not { CanLogIn: true } ? null : new(
         -row.Id, Stamp(SessionStamps.Of(row.Keys), row.PasswordProblem),
-        new Caller((Role)row.Role, row.Tenant, row.Name) { Administrator = row.Id, Maker = row.Name, User = row.User },
+        new Caller((Role)row.Role, row.Tenant, row.Name)
+        {
+            Administrator = row.Id, Maker = row.Name, User = row.User, IsLockedByHost = row.IsTenantLocked,
+        },
         Step(row.HasSecondFactor, row.TenantRequiresSecondFactor))
     {
         ProviderSubject = row.ProviderSubject,
@@ -152,7 +155,7 @@ internal sealed class Authenticator(
     private static Login? Of(AccountRecord? user) => user is not { Suspended: false, HasNoLogin: false } ? null : new(
         user.Id.Value,
         Stamp(SessionStamps.Of(user), user.PasswordProblem),
-        new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id },
+        new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id, IsLockedByHost = user.IsLocked },
         Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword)
     {
         ProviderSubject = user.ProviderSubject,

@@ -33,6 +33,9 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>True for a token whose maker has left. Only the SCIM server takes it, for deactivations.</summary>
     public bool IsStopped { get; init; }
 
+    /// <summary>The host has locked the caller's tenant or mailbox, so the caller has no permission.</summary>
+    public bool IsLockedByHost { get; init; }
+
     /// <summary>The <see cref="Login.Id"/> of a person. Null for tokens and jobs.</summary>
     public long? LoginId => Account?.Value ?? -Administrator;
 
@@ -103,6 +106,7 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     }
 
     public Refusal? RequireApiScope() => IsForScimOnly ? Refusal.Forbidden("This token works only for SCIM.")
+        : IsLockedByHost ? Locked("Your provider has locked this account.")
         : IsStopped ? Refusal.Forbidden($"This token is stopped, because its maker {Maker} was locked. Add a new one.")
         : null;
 
@@ -119,6 +123,11 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     public Refusal? RequireForCredentials(AccountRecord user) =>
         !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
         : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
+
+    /// <summary>Refuses a tenant's staff the contents of a mailbox that the host has locked.</summary>
+    /// <param name="locked">The address of such a mailbox among those that would be read, or null.</param>
+    public Refusal? RequireUnlocked(string? locked) => locked is null || Tenant is null ? null
+        : Locked($"The host has locked {locked}, so only the host can read or export its contents.");
 
     /// <summary>Refuses an administrator who would lock their own login together with this user.</summary>
     public Refusal? RequireOther(AccountRecord? user) => RefuseLockout(User is not null && User == user?.Address);
@@ -145,6 +154,8 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
     public AuditScope Audit(string action, AccountRecord user) =>
         new(Actor, action, user.Tenant, user.Address, user.Id);
+
+    private static Refusal Locked(string detail) => Refusal.Forbidden(detail) with { Code = ErrorCodes.Locked };
 
     private Refusal? RefuseLockout(bool isOwn) => !isOwn ? null
         : Refusal.Conflict("This would lock you out", $"{User} is your own mailbox. Ask another administrator.");

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Lifecycle;
 
 namespace MailCluster.Admin.Operations;
 
@@ -40,6 +41,14 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
         MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
         && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } found
         && caller.Manages(found) ? found : null;
+
+    /// <summary>Refuses an order that names a terminated tenant or one of its domains.</summary>
+    public async ValueTask<Refusal?> RefuseTerminatedAsync(
+        Caller caller, string? tenant, string? domain, CancellationToken cancel) =>
+        (tenant is null ? null
+            : TerminationOperations.RefuseIfTerminated((await FindTenantAsync(caller, tenant, cancel))?.Lock, tenant))
+        ?? (domain is null ? null : TerminationOperations.RefuseIfTerminated(
+            (await FindDomainAsync(caller, domain, cancel))?.TenantLock, domain));
 
     /// <summary>Returns each user once, or refuses the first address that is missing.</summary>
     public async ValueTask<Outcome<AccountRecord[]>> FindUsersAsync(

@@ -24,6 +24,8 @@ internal static class ErrorCodes
     public const string InUse = "in-use";
     public const string ConcurrentChange = "concurrent-change";
     public const string Upgrading = "upgrading";
+    public const string Locked = "locked";
+    public const string Terminated = "terminated";
     public const string Conflict = "conflict";
     public const string Busy = "busy";
     public const string Unavailable = "unavailable";

@@ -23,6 +23,11 @@ internal sealed record Grant(Role Role, TenantScope Tenant)
             return scope.Refusal;
         }
 
+        if (await lookup.RefuseTerminatedAsync(caller, tenant, null, cancellationToken) is { } ended)
+        {
+            return ended;
+        }
+
         var hasTenant = scope.Value.Id is not null;
         return (role is not null ? RoleText.Parse(role) : hasTenant ? Role.TenantAdministrator : Role.HostAdministrator)
             switch

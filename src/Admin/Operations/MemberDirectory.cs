@@ -30,7 +30,8 @@ internal sealed class MemberDirectory(CallerDirectory lookup, MailboxOwners owne
         Caller caller, Permission permission, MemberTask task, string address, CancellationToken cancellationToken) =>
         new(caller.Require(permission), "user", address,
             () => lookup.FindUserAsync(Caller.Host, address, cancellationToken),
-            async mailbox => caller.Manages(mailbox) ? null : await CheckMemberAsync(caller, mailbox, task, address));
+            async mailbox => !caller.Manages(mailbox) ? await CheckMemberAsync(caller, mailbox, task, address)
+                : caller.RequireUnlocked(mailbox.IsLocked && task == MemberTask.Collections ? mailbox.Address : null));
 
     private async Task<Refusal?> CheckMemberAsync(Caller caller, AccountRecord mailbox, MemberTask task, string address)
     {

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Domains;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
@@ -37,6 +38,11 @@ internal sealed class ProvisioningOperations(
             return refusal;
         }
 
+        if (await lookup.RefuseTerminatedAsync(caller, name, null, cancellationToken) is { } ended)
+        {
+            return ended;
+        }
+
         var added = await lookup.FindTenantAsync(caller, name, cancellationToken) is null && !(await tenants.AddAsync(
             caller, new(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex),
             cancellationToken)).IsRefused;
@@ -55,6 +61,11 @@ internal sealed class ProvisioningOperations(
         if (caller.Require(Permission.ChangeTenant) is { } denied)
         {
             return denied;
+        }
+
+        if (await lookup.RefuseTerminatedAsync(caller, null, name, cancellationToken) is { } ended)
+        {
+            return ended;
         }
 
         var found = await CreateAsync(
@@ -83,6 +94,11 @@ internal sealed class ProvisioningOperations(
         if (found.IsRefused || await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
         {
             return found.Refusal ?? Refusal.NotFound("user", address);
+        }
+
+        if (TerminationOperations.RefuseIfTerminated(user.Lock, address) is { } ended)
+        {
+            return ended;
         }
 
         if (wanted.Name is { } name && await names.SetAsync(caller, address, name, cancellationToken) is { } invalid)

@@ -56,8 +56,13 @@ internal sealed class JunkExpiry(
         }
 
         var now = time.GetUtcNow();
-        if (await store.ListExpiredAsync(now, BatchRows, cancellationToken) is not { IsEmpty: false } expired
-            || !await rows.ExpireAsync(expired, "expired in the quarantine"))
+        var expired = await store.ListExpiredAsync(now, BatchRows, cancellationToken);
+        if (!expired.IsEmpty && await store.PostponeLockedAsync(expired, now, cancellationToken) > 0)
+        {
+            return true;
+        }
+
+        if (expired.IsEmpty || !await rows.ExpireAsync(expired, "expired in the quarantine"))
         {
             return await store.DeleteOrphansAsync(now, cancellationToken) > 0;
         }

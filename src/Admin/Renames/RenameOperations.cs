@@ -1,6 +1,7 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Domains;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
 using MailCluster.Admin.References;
@@ -141,6 +142,11 @@ internal sealed class RenameOperations(
         if (await lookup.FindTenantAsync(caller, wanted.Tenant, cancellationToken) is not { } tenant)
         {
             return Refusal.NotFound("tenant", wanted.Tenant);
+        }
+
+        if (TerminationOperations.RefuseIfTerminated(tenant.Lock, tenant.Name) is { } ended)
+        {
+            return ended;
         }
 
         var report = await FindAsync(

@@ -128,7 +128,7 @@ internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, Sc
 
         // A leaver's token is still the provider's too, and must not fail to lock out the next leaver.
         var stopped = (caller with { IsForScimOnly = false }).RequireApiScope();
-        caller = caller with { IsForScimOnly = false, IsStopped = false };
+        caller = caller with { IsForScimOnly = false, IsStopped = false, IsLockedByHost = false };
         var permission = HttpMethods.IsGet(http.Request.Method) ? Permission.ReadTenant : Permission.ChangeTenant;
         var scope = caller.Require(permission) ?? await lookup.FindScopeAsync(caller, null, http.RequestAborted);
         if (scope.Value is not { Id: { } tenant, Name: { } name })

@@ -17,7 +17,7 @@ internal static class SearchCommand
             (terminal, target) => Search(
                 terminal, target, "users", SearchJson.Default.PageFoundUserView, SearchJson.Default.FoundUserView,
                 ["Address", "Tenant", "State", "Storage"],
-                row => [row.Address, row.Tenant, State(row.Suspended), StorageText.Size(row.Octets)]),
+                row => [row.Address, row.Tenant, State(row.Suspended, row.Locked), StorageText.Size(row.Octets)]),
             (terminal, target) => Search(
                 terminal, target, "aliases", SearchJson.Default.PageFoundAliasView, SearchJson.Default.FoundAliasView,
                 ["Address", "Targets"], row => [row.Address, string.Join(", ", row.Targets)]),
@@ -28,7 +28,7 @@ internal static class SearchCommand
             (terminal, target) => Search(
                 terminal, target, "tenants", SearchJson.Default.PageFoundTenantView, SearchJson.Default.FoundTenantView,
                 ["Tenant", "State", "Users", "Storage"],
-                row => [row.Name, State(row.Suspended), Number(row.Users), StorageText.Size(row.Octets)]));
+                row => [row.Name, State(row), Number(row.Users), StorageText.Size(row.Octets)]));
         commands.Add(Totals);
     }
 
@@ -81,7 +81,11 @@ internal static class SearchCommand
         });
     }
 
-    private static string State(bool isSuspended) => isSuspended ? "suspended" : "active";
+    private static string State(bool isSuspended, bool isLocked) =>
+        isSuspended ? "suspended" : isLocked ? "locked" : "active";
+
+    private static string State(FoundTenantView tenant) =>
+        tenant.Terminated ? "terminated" : State(tenant.Suspended, tenant.Locked);
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -20,7 +20,8 @@ internal sealed record FoundUserView(
     bool HasSecondFactor, bool CanLogIn,
     [property: Description("The expiry of an unused invitation link")] DateTimeOffset? InvitationExpires,
     [property: Description("The account was stolen, and is locked until it is released")] bool Contained,
-    [property: Description("The account is a shared mailbox")] bool Shared);
+    [property: Description("The account is a shared mailbox")] bool Shared,
+    [property: Description("The host has locked the user or the tenant")] bool Locked = false);
 
 /// <summary>Sorts and filters a list of users.</summary>
 internal readonly record struct UserListRequest(
@@ -41,7 +42,8 @@ internal sealed record FoundTenantView(
     string Name, bool Suspended, long Domains, long Users,
     [property: Description("The user limit; null if unlimited")] long? MaxUsers,
     long Octets,
-    [property: Description("The storage limit in bytes; null if unlimited")] long? TotalOctets);
+    [property: Description("The storage limit in bytes; null if unlimited")] long? TotalOctets,
+    bool Locked = false, bool Terminated = false);
 
 internal sealed record TotalsView(
     [property: Description("The tenant, or null for the whole host")] string? Tenant,

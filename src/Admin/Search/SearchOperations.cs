@@ -4,6 +4,7 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Search;
@@ -51,7 +52,7 @@ internal sealed class SearchOperations(
             row => new FoundUserView(
                 row.Address, row.Tenant, row.IsSuspended, row.Octets, limits[row.Id], row.Name,
                 unwritten[row.Id].Append(row.LastLogin).Max(), row.HasSecondFactor, row.HasPassword,
-                row.InvitationExpires, row.IsContained, row.IsShared),
+                row.InvitationExpires, row.IsContained, row.IsShared, row.IsLocked),
             row => selection.Value.HasDefaultOrder
                 ? row.Address : FormattableString.Invariant($"{selection.Value.Offset + page.Rows}"));
     }
@@ -84,7 +85,8 @@ internal sealed class SearchOperations(
         return filter.IsRefused ? filter.Refusal : page.Of(
             await search.FindTenantsAsync(filter.Value, cancellationToken),
             row => new FoundTenantView(
-                row.Name, row.IsSuspended, row.Domains, row.Users, row.UsersMax, row.Octets, row.OctetsMax),
+                row.Name, row.IsSuspended, row.Domains, row.Users, row.UsersMax, row.Octets, row.OctetsMax,
+                row.Lock == HostLock.Locked, row.Lock == HostLock.Terminated),
             row => row.Name);
     }
 

@@ -201,7 +201,8 @@ internal static class TenantCommand
 
     private static string Path(string name) => $"tenants/{AdminClient.Escape(name)}";
 
-    private static string State(TenantView tenant) => tenant.Suspended ? "suspended" : "active";
+    private static string State(TenantView tenant) =>
+        tenant.Terminated ? "terminated" : tenant.Suspended ? "suspended" : tenant.Locked ? "locked" : "active";
 
     private static string Storage(TenantView tenant) =>
         tenant.TotalOctets is { } octets ? StorageText.Size(octets) : "unlimited";

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Frontend.Admin;
@@ -15,6 +16,14 @@ public sealed record TenantView(
 {
     [Description("The permanent id. It survives renames, exports and restores")]
     public string? Id { get; init; }
+
+    [Description("The host has locked the tenant: mail arrives, but nobody reads, sends or forwards it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Locked { get; init; }
+
+    [Description("The tenant is suspended, and will be erased unless the termination is undone")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Terminated { get; init; }
 
     [Description("Whether its users and administrators need a second factor, and mail clients an app password")]
     public bool RequiresSecondFactor { get; init; }

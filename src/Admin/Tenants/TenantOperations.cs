@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
@@ -54,6 +55,11 @@ internal sealed class TenantOperations(
             return terms.Refusal;
         }
 
+        if (await lookup.RefuseTerminatedAsync(caller, tenant.Name, null, cancellationToken) is { } ended)
+        {
+            return ended;
+        }
+
         using var audit = caller.Audit("tenant.add", null, tenant.Name);
         Record(audit, null, terms.Value).NewTenant = tenant.Name;
         var change = await tenants.AddAsync(tenant.Name, terms.Value, cancellationToken);
@@ -72,6 +78,11 @@ internal sealed class TenantOperations(
         if (await tenants.FindAsync(name, cancellationToken) is not { } found)
         {
             return Refusal.NotFound("tenant", name);
+        }
+
+        if (TerminationOperations.RefuseIfTerminated(found.Lock, found.Name) is { } ended)
+        {
+            return ended;
         }
 
         using var audit = caller.Audit("tenant.change", found.Id, found.Name);
@@ -166,6 +177,8 @@ internal sealed class TenantOperations(
         row.Name, row.Terms.IsSuspended, row.Domains, row.Terms.TotalOctets, row.Terms.UsersMax,
         TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex)
     {
+        Locked = row.Lock == HostLock.Locked,
+        Terminated = row.Lock == HostLock.Terminated,
         Id = IdentityRules.Text(row.PermanentId),
         RequiresSecondFactor = row.RequiresSecondFactor,
     };

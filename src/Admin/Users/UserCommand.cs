@@ -91,6 +91,7 @@ internal static class UserCommand
     /// </summary>
     internal static string State(UserView user) =>
         user.Suspended ? "suspended"
+        : user.Locked ? "locked"
         : user.Contained ? "contained"
         : user.Move is not (null or MoveNames.Finished) ? user.Move
         : user.Shared ? "shared mailbox"

@@ -33,7 +33,7 @@ internal sealed class UserListOptions
             .. users.Select(static user => new[]
             {
                 user.Address, user.Name ?? "-",
-                user.Suspended ? "suspended" : user.Contained ? "contained"
+                user.Suspended ? "suspended" : user.Locked ? "locked" : user.Contained ? "contained"
                     : user.Shared ? "shared mailbox" : user.CanLogIn ? "active" : "no password",
                 user.LastLogin is { } time ? TimeText.Write(time) : "-", StorageText.Size(user.Octets),
                 user.HasSecondFactor ? "yes" : "no",

@@ -30,6 +30,10 @@ public sealed record UserView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Contained { get; init; }
 
+    [Description("The host has locked the user or the tenant: mail arrives, but nobody reads, sends or forwards it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Locked { get; init; }
+
     [Description("The account is a shared mailbox, which its members open with their own passwords")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Shared { get; init; }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
@@ -53,6 +54,11 @@ internal sealed class UserOperations(
         if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("domain", domain);
+        }
+
+        if (TerminationOperations.RefuseIfTerminated(owned.TenantLock, domain) is { } ended)
+        {
+            return ended;
         }
 
         if (await directory.FindAliasAsync(localPart, domain, cancellationToken) is not null)
@@ -203,6 +209,7 @@ internal sealed class UserOperations(
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
         Contained = row.IsContained,
+        Locked = row.IsLocked,
         Shared = row.IsShared,
         Move = row.Move == MoveState.None ? null : MoveNames.Of(row.Move),
         MustChangePassword = row.MustChangePassword,

@@ -106,7 +106,7 @@ internal sealed class DavLogins(
         && CryptographicOperations.FixedTimeEquals(
             MemoryMarshal.AsBytes(header.AsSpan()), MemoryMarshal.AsBytes(last.Header.AsSpan()))
         && await directory.FindLoginAsync(last.User.Address, http.RequestAborted) is { Suspended: false } now
-        && !now.SwitchedOff.HasFlag(UserSwitches.Dav) && !now.IsClosed
+        && !now.SwitchedOff.HasFlag(UserSwitches.Dav) && !now.IsClosed && !now.IsLocked
         && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
             == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
         && (last.User.ProviderSubject ?? now.ProviderSubject) == now.ProviderSubject

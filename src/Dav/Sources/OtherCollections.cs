@@ -47,7 +47,7 @@ internal sealed class OtherCollections(DavRequest request)
     public async ValueTask<DavError?> CheckOwnerAsync(DavPath path) => ReservedNames.Contains(path.Collection)
         && await LookUpAsync(path.ToCollection(path.Collection)) is { Share: { IsAvailable: false } shared }
             ? DavError.Forbidden(
-                $"The owner {shared.OwnerAddress} is suspended or is being moved, or has DAV turned off. "
+                $"The owner {shared.OwnerAddress} is suspended, locked or being moved, or has DAV turned off. "
                 + "The share works again afterwards.")
             : null;
 

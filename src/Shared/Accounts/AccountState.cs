@@ -7,6 +7,7 @@ internal readonly record struct AccountState(long Bits)
     public const long Contained = 65_536;
     public const long Suspended = 131_072;
     public const long Closed = 262_144;
+    public const long Locked = 524_288;
 
     public UserSwitches SwitchedOff => (UserSwitches)(Bits & (Contained - 1));
 
@@ -17,8 +18,12 @@ internal readonly record struct AccountState(long Bits)
     /// <summary>A move from or to another server has closed the mailbox.</summary>
     public bool IsClosed => (Bits & Closed) != 0;
 
-    public static AccountState Of(UserSwitches off, bool isContained, bool isSuspended, bool isClosed) =>
-        new((long)off | (isContained ? Contained : 0) | (isSuspended ? Suspended : 0) | (isClosed ? Closed : 0));
+    /// <summary>The account or its tenant has a <see cref="HostLock"/>.</summary>
+    public bool IsLocked => (Bits & Locked) != 0;
+
+    public static AccountState Of(UserSwitches off, bool isContained, bool isSuspended, bool isClosed, bool isLocked) =>
+        new((long)off | (isContained ? Contained : 0) | (isSuspended ? Suspended : 0) | (isClosed ? Closed : 0)
+            | (isLocked ? Locked : 0));
 
     /// <summary>Returns the restrictions of two accounts together.</summary>
     public AccountState With(AccountState other) => new(Bits | other.Bits);

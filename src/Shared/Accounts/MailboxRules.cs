@@ -27,13 +27,19 @@ internal enum MailboxAction
 
     /// <summary>A move replaces its settings and collections with those of the old server.</summary>
     Overwrite,
+
+    ExpireQuarantine,
 }
 
 /// <summary>Says what may happen to a mailbox in its state. Logins, jobs, the queue and the archive ask here.</summary>
 internal static class MailboxRules
 {
+    /// <summary>Nothing expires for this long after a lock, so that users can read what has arrived.</summary>
+    public static readonly TimeSpan ExpiryPauseAfterLock = TimeSpan.FromDays(14);
+
     /// <param name="isSuspended">The user or the tenant is suspended.</param>
-    public static bool Allows(MailboxAction action, MoveState move, bool isSuspended = false)
+    /// <param name="isLocked">The user or the tenant has a <see cref="HostLock"/>.</param>
+    public static bool Allows(MailboxAction action, MoveState move, bool isSuspended = false, bool isLocked = false)
     {
         var worksHere = move is MoveState.None or MoveState.Finished;
         var isBeingFilled = move is MoveState.Moving or MoveState.Held;
@@ -41,8 +47,10 @@ internal static class MailboxRules
         {
             // A suspended user cannot rescue a message from Trash, Junk or the quarantine.
             MailboxAction.Open or MailboxAction.ExpireTrashAndJunk or MailboxAction.SendDigest =>
-                worksHere && !isSuspended,
-            MailboxAction.Expire or MailboxAction.WarnOfQuota => worksHere,
+                worksHere && !isSuspended && !isLocked,
+            MailboxAction.Expire => worksHere && !isLocked,
+            MailboxAction.ExpireQuarantine => !isLocked,
+            MailboxAction.WarnOfQuota => worksHere,
             MailboxAction.Deliver => !isBeingFilled,
             MailboxAction.Relay => move is MoveState.Moving or MoveState.Away,
             MailboxAction.Archive => move != MoveState.Away,

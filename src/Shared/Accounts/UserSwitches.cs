@@ -43,10 +43,12 @@ internal static class ProtocolSwitch
 
     /// <summary>
     /// Returns whether the login must get a temporary failure, because a move has closed the mailbox. Clients then try
-    /// again later, and do not ask for another password. The user can still send mail.
+    /// again later, and do not ask for another password. The user can still send mail. The host's lock closes SMTP too.
+    /// Only the user may learn of a lock, so SCRAM reports it after the proof.
     /// </summary>
     public static bool IsClosed(SaslAnswer answer, UserSwitches protocol) =>
-        protocol != UserSwitches.Smtp && answer.FindUser() is { IsClosed: true };
+        answer.FindUser() is { } user
+        && ((user.IsClosed && protocol != UserSwitches.Smtp) || (user.IsLocked && answer is not SaslAnswer.Keys));
 
     public static UserSwitches Of(string protocol) => protocol switch
     {

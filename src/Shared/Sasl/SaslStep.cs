@@ -102,6 +102,9 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>A move from or to another server had closed the mailbox at the time of the login.</summary>
     internal bool IsClosed { get; init; }
 
+    /// <inheritdoc cref="AccountState.IsLocked"/>
+    internal bool IsLocked { get; init; }
+
     /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
 

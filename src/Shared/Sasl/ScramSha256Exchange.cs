@@ -119,6 +119,11 @@ internal sealed class ScramSha256Exchange(SaslContext context, bool isPlus) : IS
             return new SaslStep.Failed(SaslFailure.BadCredentials);
         }
 
+        if (identity.IsLocked)
+        {
+            return new SaslStep.Failed(SaslFailure.Temporary);
+        }
+
         _outcome = new SaslStep.Succeeded(identity with { AppPassword = appPassword });
         return new SaslStep.Challenge(Encoding.ASCII.GetBytes("v=" + Convert.ToBase64String(signature)));
     }

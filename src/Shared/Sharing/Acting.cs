@@ -17,6 +17,9 @@ internal enum Hindrance
 
     /// <summary>A move has closed the mailbox.</summary>
     Closed,
+
+    /// <summary>The host has locked the mailbox.</summary>
+    Locked,
 }
 
 /// <summary>
@@ -56,11 +59,13 @@ internal readonly record struct Acting(AccountId Person, AccountId Mailbox)
     /// <param name="service">The switches that must be on, if any.</param>
     public static Hindrance Check(AccountState person, AccountState mailbox, UserSwitches service) =>
         mailbox.IsSuspended ? Hindrance.Suspended
+        : mailbox.IsLocked ? Hindrance.Locked
         : IsOff(person, mailbox, service) ? Hindrance.SwitchedOff
         : mailbox.IsClosed && (service & Outbound) == 0 ? Hindrance.Closed
         : Hindrance.None;
 
-    /// <summary>The part of <see cref="Check"/> that concerns switches and containment.</summary>
+    /// <summary>The part of <see cref="Check"/> that concerns switches, containment and the host's lock.</summary>
     public static bool IsOff(AccountState person, AccountState mailbox, UserSwitches service) =>
-        person.IsContained || mailbox.IsContained || ((person.SwitchedOff | mailbox.SwitchedOff) & service) != 0;
+        person.IsContained || mailbox.IsContained || mailbox.IsLocked
+        || ((person.SwitchedOff | mailbox.SwitchedOff) & service) != 0;
 }

@@ -35,6 +35,7 @@ internal sealed record Delegation(AccountId Account, string Address, AccessRight
         };
         return refusal is not null ? new(refusal)
             : hindrance == Hindrance.Closed ? new("a move has closed that mailbox") { IsTemporary = true }
+            : hindrance == Hindrance.Locked ? new("the host has locked that mailbox") { IsTemporary = true }
             : new(null) { Granted = new(mailbox.Account, mailbox.Address, rights, asMaster) };
     }
 

@@ -32,7 +32,7 @@ internal sealed record AccessDenial(string Code, string Text)
     public static readonly AccessDenial NoRight = new("NOPERM", "Permission denied");
 
     public static readonly AccessDenial OwnerUnavailable =
-        new("CONTACTADMIN", "The owner of this mailbox is suspended or is being moved, or has IMAP turned off");
+        new("CONTACTADMIN", "The owner of this mailbox is suspended, locked or being moved, or has IMAP turned off");
 
     public static readonly AccessDenial NoQuotaRoot = new("NONEXISTENT", "There is no such quota root");
 

@@ -27,7 +27,8 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
     private const string Find =
         "SELECT p.mailbox, p.collection, p.is_busy_only, a.local_part || '@' || d.name FROM published_calendar p "
         + "JOIN account a ON a.id = p.mailbox JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant "
-        + "WHERE p.digest = $1 AND a.removed IS NULL AND NOT a.suspended AND t.is_suspended = 0 AND a.contained = 0";
+        + "WHERE p.digest = $1 AND a.removed IS NULL AND NOT a.suspended AND t.is_suspended = 0 AND a.contained = 0 "
+        + $"AND {HostLockSql.OfAccount} = 0";
 
     public ValueTask<ImmutableArray<Publication>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(
@@ -58,7 +59,7 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
                 calendar.Mailbox.Value, calendar.Id, isBusyOnly ? 1L : 0L),
             cancellationToken).ConfigureAwait(false) > 0;
 
-    /// <summary>Returns null if the secret is unknown, or its user is suspended, contained or removed.</summary>
+    /// <summary>Returns null for an unknown secret, and a suspended, locked, contained or removed user.</summary>
     public ValueTask<PublishedCalendar?> FindAsync(string secret, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(

@@ -114,6 +114,11 @@ internal static class DirectoryFeatures
         {
             References = [DomainReferences.Keys],
         },
+        new("the host's lock", HostLock(OfTenant("tenant_lock")), HostLock(OfUser("user_lock", "mailbox")))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
+        new("termination", OfTenant("termination").Transient("a copy of a terminated tenant is only suspended")),
         new("import ledger", OfTenant("import_ledger").Transient("it records the imports on this server")),
         new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
@@ -148,6 +153,10 @@ internal static class DirectoryFeatures
         IsPlaceholder = static (present, saved) => QuotaIn(present, "own_storage_octets") is var quota
             && quota == QuotaIn(saved, "storage_octets") && QuotaIn(saved, "own_storage_octets") < quota,
     };
+
+    private static DeclaredTable HostLock(DeclaredTable table) =>
+        table.Copied(Authority.Host, Text("message", HostLockStore.MessageLengthMax), Time("lifted").OrNull())
+            with { NotRestoredBecause = "the host may have lifted it since", IsRestoredWithTenant = true };
 
     private static long? QuotaIn(SavedRow row, string column) =>
         !long.TryParse(row.GetValueOrDefault(column), CultureInfo.InvariantCulture, out var octets) ? null

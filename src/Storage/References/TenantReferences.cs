@@ -18,6 +18,11 @@ internal static class TenantReferences
         report.Add(
             new("tenant-setting", "Settings", Effect, Follows: true),
             await ListUsedAsync(session, tenant.Value).ConfigureAwait(false));
+        report.Add(
+            new("removed-user", "Removed users", "They cannot be restored once the tenant is removed."),
+            await session.ListAsync(
+                "SELECT local_part || '@' || removed_from FROM account WHERE tenant = $1 AND removed >= 0",
+                static row => row.Text(0), -tenant.Value).ConfigureAwait(false));
         return report;
 
         async Task AddAsync(string table, ReferenceKind kind) => report.Add(kind, await session.ListAsync(

@@ -19,6 +19,9 @@ internal sealed record AdministratorRow(
 
     public bool IsTenantSuspended { get; init; }
 
+    /// <summary>The host has locked the tenant.</summary>
+    public bool IsTenantLocked { get; init; }
+
     public bool TenantRequiresSecondFactor { get; init; }
 
     public bool HasSecondFactor { get; init; }
@@ -53,7 +56,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id), a.provider_subject, "
         + "coalesce(u.permanent_id, u.id, abs(nullif(a.person, 0)), a.permanent_id, a.id), "
         + "(SELECT u.local_part || '@' || d.name FROM domain d WHERE d.id = u.domain), "
-        + $"CASE WHEN {IdentitySql.IsLocked} THEN 1 ELSE 0 END, u.void_before "
+        + $"CASE WHEN {IdentitySql.IsLocked} THEN 1 ELSE 0 END, u.void_before, {HostLockSql.OfTenant} "
         + $"FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant {IdentitySql.JoinUser}WHERE ";
 
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
@@ -174,6 +177,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         PasswordProblem = credentials.Problem,
         TenantName = row.IsNull(9) ? null : row.Text(9),
         IsTenantSuspended = row.Number(10) != 0,
+        IsTenantLocked = row.Number(18) != 0,
         TenantRequiresSecondFactor = row.Number(11) != 0,
         HasSecondFactor = row.Number(12) != 0,
         ProviderSubject = row.TextOrNull(13),

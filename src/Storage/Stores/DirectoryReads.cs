@@ -25,8 +25,8 @@ internal static class DirectoryReads
     public const string FindAlias = AliasesStart + "l.folded = $2 AND l.domain = " + IdOfDomain + AliasesEnd;
 
     // The types of the columns of those three queries; see SqlLookup.Columns.
-    public const string DomainTypes = "nntntt";
-    public const string AccountTypes = "nnnttbnbbnnttnntntnnnnnnntnnntt";
+    public const string DomainTypes = "nntnttn";
+    public const string AccountTypes = "nnnttbnbbnnttnntntnnnnnnntnnnttn";
     public const string AliasTypes = "ntttn";
 
     private const string IdOfDomain = "(SELECT id FROM domain WHERE folded = $1)";
@@ -34,7 +34,8 @@ internal static class DirectoryReads
     private const string Domains =
         "SELECT id, tenant, name, (SELECT CAST(t.is_suspended AS bigint) FROM tenant t WHERE t.id = domain.tenant), "
         + RelayOfDomain + ", (SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = '"
-        + DomainSettingStore.RelayTrust + "') FROM domain ";
+        + DomainSettingStore.RelayTrust + "'), "
+        + $"(SELECT {HostLockSql.OfTenant} FROM tenant t WHERE t.id = domain.tenant) FROM domain ";
 
     // An account counts as suspended while its tenant is.
     private const string Accounts =
@@ -46,7 +47,8 @@ internal static class DirectoryReads
         + $"{SwitchSql.OfAccount}, "
         + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id), a.is_shared, a.is_master, a.copies_sent, "
         + "a.provider_subject, (SELECT p.is_required FROM login_provider p WHERE p.tenant = a.tenant), "
-        + "coalesce(a.permanent_id, a.id), a.void_before, a.language, t.language "
+        + "coalesce(a.permanent_id, a.id), a.void_before, a.language, t.language, "
+        + $"{HostLockSql.OfAccount} "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -141,6 +143,7 @@ internal static class DirectoryReads
             IsTenantSuspended = !row.IsNull(3) && row.Number(3) != 0,
             Relay = row.IsNull(4) ? null : row.Text(4),
             TrustedServers = row.IsNull(5) ? null : row.Text(5),
+            TenantLock = (HostLock)(row.NumberOrNull(6) ?? 0),
         };
 
     public static Func<ISqlRow, AccountRecord> Account(SecretProtector secrets) => row => Account(row, secrets);
@@ -180,6 +183,7 @@ internal static class DirectoryReads
             CopiesSent = row.Number(24) != 0,
             HasNoLogin = isContained || isShared || (directoryKey is not null && row.Number(16) != 0),
             IsContained = isContained,
+            Lock = (HostLock)row.Number(31),
             Move = (MoveState)(row.NumberOrNull(21) ?? 0),
             SwitchedOff = (UserSwitches)row.Number(20) | (isContained ? UserSwitches.Services : UserSwitches.None),
             ForeignHash = directoryKey is null ? credentials.Text(CredentialColumn.ImportedHash, 11) : null,

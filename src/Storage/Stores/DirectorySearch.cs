@@ -29,6 +29,8 @@ internal sealed record FoundUser(AccountId Id, string Address, string Tenant, bo
     public bool HasPassword { get; init; }
 
     public bool IsContained { get; init; }
+
+    public bool IsLocked { get; init; }
 }
 
 internal sealed record FoundAlias(string Address, ImmutableArray<string> Targets);
@@ -36,7 +38,8 @@ internal sealed record FoundAlias(string Address, ImmutableArray<string> Targets
 internal sealed record FoundDomain(string Name, string Tenant, long Users, long Octets);
 
 internal sealed record FoundTenant(
-    string Name, bool IsSuspended, long Domains, long Users, long? UsersMax, long Octets, long? OctetsMax);
+    string Name, bool IsSuspended, long Domains, long Users, long? UsersMax, long Octets, long? OctetsMax,
+    HostLock Lock);
 
 /// <param name="Received">The messages that were delivered in the month.</param>
 internal sealed record DirectoryTotals(
@@ -87,7 +90,8 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 + $"LIMIT {query.Add((long)filter.Limit)} OFFSET {query.Add(selection.Offset)}";
         var sql = $"SELECT x.id, x.local_part, p.name, t.name, CAST({UserSelection.IsSuspended} AS integer), "
             + $"{UserSelection.Octets}, x.display_name, {UserSelection.LastLogin}, {UserSelection.InvitationExpiry}, "
-            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer), x.contained, x.is_shared "
+            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer), x.contained, x.is_shared, "
+            + $"coalesce(({HostLockSql.UserIs}x.id), {HostLockSql.OfTenant}) "
             + $"FROM ({page}) p "
             + "JOIN account x ON x.domain = p.domain AND x.folded = p.folded JOIN tenant t ON t.id = x.tenant "
             + $"ORDER BY {(selection.HasDefaultOrder ? "" : $"p.sort_key{direction}, ")}"
@@ -105,6 +109,7 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 HasPassword = row.Number(10) == 0,
                 IsContained = row.Number(11) != 0,
                 IsShared = row.Number(12) != 0,
+                IsLocked = row.Number(13) != 0,
             },
             cancellationToken).ConfigureAwait(false);
     }
@@ -161,12 +166,13 @@ internal sealed class DirectorySearch(ISqlEngine engine)
         var page = Names(query, "tenant", "id", filter, Folded.Tenant(filter.After ?? ""));
         return ListAsync(
             "SELECT p.name, CAST(p.is_suspended AS bigint), (SELECT count(*) FROM domain d WHERE d.tenant = p.id), "
-            + $"{Total("users", "= -p.id")}, CAST(p.users_max AS bigint), {Total("octets", "= -p.id")}, p.total_octets "
+            + $"{Total("users", "= -p.id")}, CAST(p.users_max AS bigint), {Total("octets", "= -p.id")}, "
+            + $"p.total_octets, (SELECT {HostLockSql.OfTenant} FROM tenant t WHERE t.id = p.id) "
             + $"FROM ({page}) p ORDER BY p.folded",
             query,
             static row => new FoundTenant(
                 row.Text(0), row.Number(1) != 0, row.Number(2), row.Number(3), row.NumberOrNull(4), row.Number(5),
-                row.NumberOrNull(6)),
+                row.NumberOrNull(6), (HostLock)row.Number(7)),
             cancellationToken);
     }
 

@@ -7,7 +7,16 @@ internal static class MailboxRuleSql
 {
     /// <summary>Returns a condition that holds if the action is allowed.</summary>
     /// <param name="mailbox">The expression for the id of the mailbox.</param>
-    public static string Allows(MailboxAction action, string mailbox)
+    /// <param name="tenant">The expression for the tenant of a row that has no mailbox.</param>
+    public static string Allows(MailboxAction action, string mailbox, string tenant = "0")
+    {
+        var owner = $"coalesce((SELECT la.tenant FROM account la WHERE la.id = {mailbox}), {tenant})";
+        return MailboxRules.Allows(action, MoveState.None) == MailboxRules.Allows(action, MoveState.None, false, true)
+            ? AllowsUnlocked(action, mailbox)
+            : $"({AllowsUnlocked(action, mailbox)} AND NOT {HostLockSql.IsRecent(mailbox, owner)})";
+    }
+
+    private static string AllowsUnlocked(MailboxAction action, string mailbox)
     {
         var state = $"coalesce((SELECT um.state FROM user_move um WHERE um.mailbox = {mailbox}), 0)";
         var (active, suspended) = (States(action, true), States(action, true, isSuspended: true));

@@ -10,7 +10,8 @@ internal static class PortableWrites
 {
     public static bool Includes(StoreOperation operation) =>
         operation is StoreOperation.RecordAudit or StoreOperation.RecordSieveMarks or StoreOperation.RecordLessons
-            or StoreOperation.RecordEvent or StoreOperation.TakeReportCounts or StoreOperation.RecordReportRefusal;
+            or StoreOperation.RecordEvent or StoreOperation.TakeReportCounts or StoreOperation.RecordReportRefusal
+            or StoreOperation.RestartLifetime;
 
     /// <summary>Returns no statement for an operation of another kind.</summary>
     public static IEnumerable<(string Sql, object[] Values)> StatementsOf(StoreOperation operation) => operation switch
@@ -20,6 +21,8 @@ internal static class PortableWrites
         StoreOperation.RecordLessons lessons => LessonStore.StatementsOf(lessons),
         StoreOperation.TakeReportCounts take => [ReportCountStore.StatementOf(take)],
         StoreOperation.RecordReportRefusal refusal => [ReportCountStore.StatementOf(refusal)],
+        StoreOperation.RestartLifetime restart =>
+            [("UPDATE spool SET queued = $2 WHERE id = $1", [restart.Id.Value, restart.Now.ToUnixTimeMilliseconds()])],
         _ => SieveDeliveryStore.StatementsOf(operation),
     };
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -46,6 +47,8 @@ internal sealed class QuarantineStore(ISqlEngine engine)
     public const string MoveToDomain = "UPDATE quarantine SET domain = $2 WHERE domain = $1";
 
     private const string Expire = "UPDATE quarantine SET expires = 0, author = '', subject = '', words = '' WHERE ";
+
+    private const string TenantOfEntry = "(SELECT d.tenant FROM domain d WHERE d.id = quarantine.domain)";
 
     // The accounts of removed users have a negative tenant.
     private const string Entries =
@@ -163,6 +166,15 @@ internal sealed class QuarantineStore(ISqlEngine engine)
         DateTimeOffset now, int limit, CancellationToken cancellationToken) => ListRowsAsync(
         "WHERE id IN (SELECT q.id FROM quarantine q JOIN spool s ON s.id = q.id WHERE q.expires <= $1 "
         + "ORDER BY q.expires LIMIT $2)", now, limit, cancellationToken);
+
+    /// <summary>Gives another day to those of these entries that nobody could release because of a lock.</summary>
+    public Task<int> PostponeLockedAsync(IEnumerable<SpoolRow> rows, DateTimeOffset now, CancellationToken stop) =>
+        engine.WriteAsync(
+            session => session.RunAsync(
+                "UPDATE quarantine SET expires = $2 WHERE id = ANY ($1) AND expires > 0 AND NOT "
+                + MailboxRuleSql.Allows(MailboxAction.ExpireQuarantine, "quarantine.mailbox", TenantOfEntry),
+                rows.Select(static row => row.Id.Value).ToArray(), now.AddDays(1).ToUnixTimeMilliseconds()),
+            stop);
 
     /// <summary>Lists junk (trait 4) that has been held in the queue since before a time.</summary>
     public ValueTask<ImmutableArray<SpoolRow>> ListHeldJunkAsync(

@@ -42,7 +42,7 @@ internal static class TenantSql
         "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), coalesce(t.total_octets, -1), "
         + "CAST(coalesce(t.users_max, -1) AS bigint), CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
         + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id), t.requires_second_factor, "
-        + "coalesce(t.permanent_id, t.id) FROM tenant t ";
+        + $"coalesce(t.permanent_id, t.id), {HostLockSql.OfTenant} FROM tenant t ";
 
     // Each usage query takes the month ($1), a limit ($2) and the last name of the previous page ($3).
     public static readonly string UsageOfTenants =

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -70,8 +71,18 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.NotFound;
                 }
 
-                await SetAsync(session, name, change(found.Terms)).ConfigureAwait(false);
-                DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
+                if (found.Lock == HostLock.Terminated)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                // A repeated request must not cause a second event.
+                if (change(found.Terms) is var terms && terms != found.Terms)
+                {
+                    await SetAsync(session, name, terms).ConfigureAwait(false);
+                    DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
+                }
+
                 return DirectoryChange.Done;
             },
             cancellationToken);
@@ -94,16 +105,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.Conflict;
                 }
 
-                _ = await session.RunAsync(TenantSql.RemoveSecondFactors, found.Id.Value).ConfigureAwait(false);
-                foreach (var table in OwnedTables.OfTenant)
-                {
-                    _ = await session.RunAsync($"DELETE FROM {table} WHERE tenant = $1", found.Id.Value)
-                        .ConfigureAwait(false);
-                }
-
-                _ = await session.RunAsync(TenantSql.Remove, found.Id.Value).ConfigureAwait(false);
-                DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
-                DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(found.Id)));
+                await DeleteAsync(session, found.Id).ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
             cancellationToken);
@@ -132,6 +134,21 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             session => session.ListAsync(sql, Usage, [(long)month, (long)limit, .. names]), cancellationToken);
     }
 
+    /// <summary>Deletes a tenant that has no domains and no accounts.</summary>
+    internal static async ValueTask DeleteAsync(ISqlSession session, TenantId tenant)
+    {
+        _ = await session.RunAsync(TenantSql.RemoveSecondFactors, tenant.Value).ConfigureAwait(false);
+        foreach (var table in OwnedTables.OfTenant)
+        {
+            _ = await session.RunAsync($"DELETE FROM {table} WHERE tenant = $1", tenant.Value)
+                .ConfigureAwait(false);
+        }
+
+        _ = await session.RunAsync(TenantSql.Remove, tenant.Value).ConfigureAwait(false);
+        DirectorySession.Announce(session, ChangeNotice.Of(tenant, limits: true));
+        DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(tenant)));
+    }
+
     private static async ValueTask<TenantState?> FindAsync(ISqlSession session, string name) =>
         await session.ListAsync(TenantSql.Find, State, Folded.Tenant(name)).ConfigureAwait(false) is [var found]
             ? found
@@ -153,6 +170,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             row.Number(6) != 0),
         row.Number(7))
     {
+        Lock = (HostLock)row.Number(10),
         RequiresSecondFactor = row.Number(8) != 0,
         PermanentId = row.Number(9),
     };

@@ -18,6 +18,9 @@ internal sealed record TokenRow(
 
     public bool IsTenantSuspended { get; init; }
 
+    /// <summary>The host has locked the tenant.</summary>
+    public bool IsTenantLocked { get; init; }
+
     /// <summary>The administrator who has made the token, directly or through other tokens.</summary>
     public string? Maker { get; init; }
 
@@ -49,7 +52,8 @@ internal sealed class TokenStore(ISqlEngine engine)
     private const string Rows =
         "SELECT k.name, k.tenant, k.role, k.can_write, k.created, k.created_by, k.expires, k.last_used, t.name, "
         + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint), k.is_for_scim, a.name, "
-        + $"CASE WHEN {IsStopped} THEN 1 ELSE 0 END FROM {WithMakers}LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
+        + $"CASE WHEN {IsStopped} THEN 1 ELSE 0 END, {HostLockSql.OfTenant} "
+        + $"FROM {WithMakers}LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
 
     public ValueTask<TokenRow?> FindAsync(byte[] digest, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => session.FindAsync(Rows + "k.digest = $1", Read, digest), cancellationToken);
@@ -109,6 +113,7 @@ internal sealed class TokenStore(ISqlEngine engine)
         LastUsed = row.IsNull(7) ? null : row.Time(7),
         TenantName = row.IsNull(8) ? null : row.Text(8),
         IsTenantSuspended = row.Number(9) != 0,
+        IsTenantLocked = row.Number(13) != 0,
         IsForScim = row.Number(10) != 0,
         Maker = row.TextOrNull(11),
         IsStopped = row.Number(12) != 0,

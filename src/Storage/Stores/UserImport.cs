@@ -57,6 +57,11 @@ internal static class UserImport
                 domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
         }
 
+        if (await FindTerminatedAsync(session, plan).ConfigureAwait(false) is { } ended)
+        {
+            return new ImportResult(0, 0, 0, 0, [ended]);
+        }
+
         foreach (var tenant in plan.Domains.Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
         {
             plan.UsersLeft[tenant] = await session.NumberAsync(TenantSql.UsersLeftOfName, tenant)
@@ -198,5 +203,22 @@ internal static class UserImport
         return record;
 
         long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
+    }
+
+    /// <summary>Users who are imported into a terminated tenant would be erased with it.</summary>
+    private static async ValueTask<ImportFault?> FindTerminatedAsync(ISqlSession session, ImportPlan plan)
+    {
+        foreach (var domain in plan.Domains.DistinctBy(one => (one.Record?.Tenant, plan.TenantOf(one))))
+        {
+            var state = domain.Record?.TenantLock ?? (HostLock?)await session.NumberAsync(
+                $"SELECT {HostLockSql.OfTenant} FROM tenant t WHERE t.folded = $1",
+                Folded.Tenant(plan.TenantOf(domain))).ConfigureAwait(false);
+            if (state == HostLock.Terminated)
+            {
+                return new(domain.Line, $"the tenant of {domain.Name} is terminated");
+            }
+        }
+
+        return null;
     }
 }

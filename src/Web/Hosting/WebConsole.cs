@@ -15,6 +15,7 @@ internal sealed class WebConsole : IDisposable
         + "form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
     private const string NewPasswordPath = "/login/new-password";
+    private const string LockedPath = "/login/locked";
 
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
@@ -74,13 +75,17 @@ internal sealed class WebConsole : IDisposable
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
     }
 
-    private static bool MayOpen(Visit visit, PageEntry page) => visit.Session is { IsNewPasswordNext: true }
-        ? page.Stage == LoginStage.Anonymous || visit.Path is NewPasswordPath or "/logout"
+    /// <summary>Returns the page that the session is confined to, or null.</summary>
+    private static string? OnlyPathOf(Visit visit) => visit.Session is { Caller.IsLockedByHost: true } ? LockedPath
+        : visit.Session is { IsNewPasswordNext: true } ? NewPasswordPath : null;
+
+    private static bool MayOpen(Visit visit, PageEntry page) => OnlyPathOf(visit) is { } only
+        ? page.Stage == LoginStage.Anonymous || visit.Path == only || visit.Path == "/logout"
         : visit.Stage >= page.Stage;
 
     /// <summary>Returns the URL of the login step that the browser has to pass first.</summary>
     private static string LoginUrl(Visit visit) => Urls.To(
-        visit.Session is null ? "/login" : visit.Session.IsNewPasswordNext ? NewPasswordPath : "/login/second-step",
+        visit.Session is null ? "/login" : OnlyPathOf(visit) ?? "/login/second-step",
         ("next", visit.Path == "/" ? null : visit.Url),
         ("ended", visit.Session is not null ? null
             : visit.Action is not null ? "form" : ConsoleSessions.HasCookie(visit.Http) ? "session" : null));

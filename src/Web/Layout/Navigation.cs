@@ -125,6 +125,7 @@ internal static class Navigation
             new("Sessions", "/sessions"),
             new("Switches", "/switches"),
             new("Stolen account", "/contain", Permission.ReadTenant),
+            new("Lock", "/lock", Permission.ChangeHost),
         ]),
         new("Calendars", [new("Calendars", "/calendars")]),
         new("Manage",
@@ -151,7 +152,12 @@ internal static class Navigation
 
     public static readonly Tab[] TenantTabs =
     [
-        new("Overview", [new("Summary", ""), new("Limits", "/limits", Permission.ChangeHost)]),
+        new("Overview",
+        [
+            new("Summary", ""),
+            new("Limits", "/limits", Permission.ChangeHost),
+            new("Lock or terminate", "/lock", Permission.ChangeHost),
+        ]),
         new("Mail",
         [
             new("Sending", "/sending"),

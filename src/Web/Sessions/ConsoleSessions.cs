@@ -14,7 +14,7 @@ namespace MailCluster.Web.Sessions;
 internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Caller)
 {
     public LoginStage Stage => (Login.Step == SecondStep.None || Stored.HasPassedSecondStep)
-        && !Login.MustChangePassword ? LoginStage.Complete : LoginStage.Password;
+        && !Login.MustChangePassword && !Caller.IsLockedByHost ? LoginStage.Complete : LoginStage.Password;
 
     /// <summary>A new password is chosen after proving a second factor, but before setting one up.</summary>
     public bool IsNewPasswordNext =>

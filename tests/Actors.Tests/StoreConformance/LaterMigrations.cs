@@ -6,6 +6,7 @@ internal static class LaterMigrations
     public const string Undo =
         UndoLanguage +
         UndoParties +
+        UndoHostLocks +
         UndoProviderOptions +
         UndoImportOwners +
         UndoIdentities +
@@ -151,6 +152,8 @@ internal static class LaterMigrations
 
     private const string UndoExpiryArchiveMetadata =
         "DROP TABLE tenant_expiry; DROP TABLE tenant_archive; DROP TABLE annotation; ";
+
+    private const string UndoHostLocks = "DROP TABLE tenant_lock; DROP TABLE user_lock; DROP TABLE termination; ";
 
     private const string UndoFormerNames = "DROP TABLE former_name; ";
 

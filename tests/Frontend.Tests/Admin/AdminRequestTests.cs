@@ -87,6 +87,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "login-provider/unlink", """{"name":"ann@json.test"}"""),
         ("PATCH", "webhooks/1", """{"enabled":false}"""),
         ("PUT", "tenants/t/address-book", Collections.HomeRoles.Off),
+        ("PUT", "tenants/t/lock", LifecycleRoles.Message),
+        ("PUT", $"users/{Ann}/lock", LifecycleRoles.Message),
         ("PATCH", "tenants/t/switches", SwitchRoles.Change),
         ("PATCH", $"users/{Ann}/switches", SwitchRoles.Change),
         ("PATCH", "tenants/t/expiry", MailboxRoles.Expiry),

@@ -226,6 +226,7 @@ internal static class RoleTable
         .. s_directory,
         .. s_users,
         .. OnboardingRoles.Rows,
+        .. LifecycleRoles.Rows,
         .. SwitchRoles.Rows,
         .. Collections.HomeRoles.Rows,
         .. MailboxRoles.Rows,

@@ -212,6 +212,8 @@ internal sealed record FullTenant(string Name, string AppPassword)
                 + "4000000000000, 1 FROM tenant WHERE name = $1",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
+            $"INSERT INTO user_lock SELECT id, 'Pay.', 4000000000000 FROM account WHERE folded = 'dee' AND {OfTenant}",
+            "INSERT INTO tenant_lock SELECT id, 'Pay.', 4000000000000 FROM tenant WHERE name = $1",
             "UPDATE account SET suspended_by = 10, own_storage_octets = 5000000, own_retention_days = 300, "
                 + $"switches_off = 8, switches_on = 2 WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE tenant SET switches_off = 2 WHERE name = $1",

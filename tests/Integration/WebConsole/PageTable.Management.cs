@@ -18,6 +18,12 @@ internal static partial class PageTable
             Prepare = tenant => tenant.Site.ApiAsync(
                 HttpMethod.Put, $"users/{tenant.User}/sieve/hidden", new { content = "keep;", activate = true }),
         },
+        new("/login/locked", Who.LoggedIn) { IsShown = false },
+        new("/user/lock?address={user}", Who.Host,
+            new FormRow("lock", Who.Host, "message=Please+pay."), new FormRow("unlock", Who.Host)),
+        new("/tenant/lock?tenant={tenant}", Who.Host,
+            new FormRow("lock", Who.Host, "message=Please+pay."), new FormRow("unlock", Who.Host),
+            new FormRow("terminate", Who.Host), new FormRow("undo", Who.Host)),
         new("/user/rename?address={user}", Who.Admins, new FormRow("rename", Who.Admins, "name=lee@{domain}&alias=on")),
         new("/user/export?address={user}", Who.Owners, new FormRow("export", Who.Owners, "format=mbox")),
         new("/domain/rename?domain={domain}", Who.Host,

@@ -178,7 +178,7 @@ public sealed class SenderReports(
         ActingPersons persons, bool isTenants = false)
     {
         if (await routes.IsSuspendedAsync(user.Address, CancellationToken.None)
-            || (!isTenants && !await routes.MaySendAsync(user, persons.State))
+            || (isTenants ? await routes.IsLockedAsync(user) : !await routes.MaySendAsync(user, persons.State))
             || await routes.FromTenantAsync(recipient, user.Tenant, [from, user.Address])
                 is not RecipientVerdict.Local to)
         {

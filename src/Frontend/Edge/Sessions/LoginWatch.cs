@@ -130,7 +130,8 @@ internal sealed class LoginWatch : IDisposable
             : (user.ProviderSubject is not null || !account.RequiresProvider)
                 && (login.Password?.IsSamePassword(current) ?? true);
         var protocol = ProtocolSwitch.Of(login.Protocol);
-        if (!isValid || account.SwitchedOff.HasFlag(protocol) || (account.IsClosed && protocol != UserSwitches.Smtp))
+        if (!isValid || account.SwitchedOff.HasFlag(protocol) || account.IsLocked
+            || (account.IsClosed && protocol != UserSwitches.Smtp))
         {
             return ConnectionEndReason.LoginRevoked;
         }

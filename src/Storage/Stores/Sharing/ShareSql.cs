@@ -36,7 +36,7 @@ internal static class ShareSql
         $"{SwitchSql.OfOwner} "
         + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "
         + "+ CASE WHEN EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
-        + "THEN 262144 ELSE 0 END";
+        + $"THEN 262144 ELSE 0 END + 524288 * coalesce(({HostLockSql.UserIs}o.id), 0)";
 
     /// <summary>The identifier of the grantee of "s". It is NULL unless the grantee is in the tenant of "o".</summary>
     public const string Identifier =

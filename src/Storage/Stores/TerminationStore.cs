@@ -1,0 +1,157 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <param name="RestorableUntil">Null once the erasure has begun.</param>
+internal sealed record Termination(DateTimeOffset? RestorableUntil);
+
+/// <summary>
+/// Terminates, restores and erases tenants. A termination suspends the tenant and leaves all its rows in place, so
+/// it costs the same for every size, and its undo cannot miss a feature (decision 88).
+/// </summary>
+internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping, TimeProvider time)
+{
+    private const long Erasing = AccountEraser.Erasing;
+    private const int BatchRows = AccountEraser.BatchRows;
+
+    private const string Insert =
+        "INSERT INTO termination (tenant, since, was_suspended) SELECT id, $2, is_suspended FROM tenant WHERE id = $1 "
+        + "ON CONFLICT (tenant) DO UPDATE SET since = excluded.since "
+        + "WHERE excluded.since < 0 AND termination.since >= 0";
+
+    private const string Since = "SELECT since FROM termination WHERE tenant = $1";
+
+    private const string Suspend = "UPDATE tenant SET is_suspended = CAST($2 AS integer) WHERE id = $1";
+
+    // While the move of a domain is unfinished, its accounts belong to two tenants. The erasure of both waits.
+    private const string IsDue = "since <= $1 AND NOT EXISTS (SELECT 1 FROM domain d JOIN account a ON a.domain = d.id "
+        + "WHERE d.tenant = termination.tenant AND a.tenant <> d.tenant) "
+        + "AND (EXISTS (SELECT 1 FROM domain d WHERE d.tenant = termination.tenant) "
+        + "OR NOT EXISTS (SELECT 1 FROM account a WHERE a.tenant = termination.tenant))";
+
+    private const string FindDue = $"SELECT tenant FROM termination WHERE {IsDue} ORDER BY since LIMIT 1";
+
+    private static readonly string[] s_batchesOfDomain =
+    [
+        "DELETE FROM alias_target WHERE domain = $1 AND folded IN "
+            + "(SELECT folded FROM alias_target WHERE domain = $1 ORDER BY folded LIMIT $2)",
+        "DELETE FROM alias WHERE domain = $1 AND folded IN (SELECT folded FROM alias WHERE domain = $1 LIMIT $2)",
+    ];
+
+    private static readonly string[] s_batchesOfTenant =
+    [
+        "UPDATE account SET removed = -1 WHERE id IN "
+            + "(SELECT id FROM account WHERE tenant = 0 - $1 AND removed >= 0 LIMIT $2)",
+        "DELETE FROM former_user WHERE tenant = $1 AND person IN "
+            + "(SELECT person FROM former_user WHERE tenant = $1 LIMIT $2)",
+    ];
+
+    /// <summary>Returns null if the tenant is not terminated.</summary>
+    public async ValueTask<Termination?> FindAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => session.NumberAsync(Since, tenant.Value), cancellationToken)
+            .ConfigureAwait(false) is not { } since ? null
+            : new(since == Erasing ? null : DateTimeOffset.FromUnixTimeMilliseconds(since) + keeping.AccountsFor);
+
+    /// <summary>A repeated call writes nothing, and so does not extend the time.</summary>
+    public Task TerminateAsync(TenantId tenant, bool forGood, CancellationToken cancellationToken)
+    {
+        var since = forGood || keeping.AccountsFor <= TimeSpan.Zero
+            ? Erasing : time.GetUtcNow().ToUnixTimeMilliseconds();
+        return engine.ChangeAsync(
+            DirectoryScope.Of(tenant),
+            async session => await session.RunAsync(Insert, tenant.Value, since).ConfigureAwait(false) > 0
+                && await session.RunAsync(Suspend, tenant.Value, 1L).ConfigureAwait(false) > 0,
+            isChanged => isChanged ? ChangeNotice.Of(tenant) : default, cancellationToken);
+    }
+
+    /// <returns>Conflict if the erasure has begun.</returns>
+    public Task<DirectoryChange> RestoreAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
+            async session =>
+            {
+                if (await session.NumberAsync(
+                    "DELETE FROM termination WHERE tenant = $1 AND since >= 0 RETURNING was_suspended", tenant.Value)
+                    .ConfigureAwait(false) is not { } wasSuspended)
+                {
+                    return await session.FindTenantAsync(tenant).ConfigureAwait(false) is null
+                        ? DirectoryChange.NotFound
+                        : await session.NumberAsync(Since, tenant.Value).ConfigureAwait(false) is null
+                            ? DirectoryChange.Done : DirectoryChange.Conflict;
+                }
+
+                _ = await HostLockStore.PauseExpiryAsync(session, tenant, time.GetUtcNow()).ConfigureAwait(false);
+                return await session.ChangeRowAsync(Suspend, tenant.Value, wasSuspended).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <summary>Removes a part of a tenant that is due. <see cref="RemovedStore"/> erases the mailboxes.</summary>
+    /// <returns>False if no tenant is due.</returns>
+    public async Task<bool> EraseBatchAsync(AuditActor actor, CancellationToken cancellationToken)
+    {
+        var before = (time.GetUtcNow() - keeping.AccountsFor).ToUnixTimeMilliseconds();
+        if (await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
+            .ConfigureAwait(false) is not { } id)
+        {
+            return false;
+        }
+
+        using var audit = AuditScope.Empty(actor);
+        _ = await engine.ChangeAsync(
+            DirectoryScope.Of(new TenantId(id)),
+            async session => await session.RunAsync(
+                    $"UPDATE termination SET since = $3 WHERE tenant = $2 AND {IsDue}", before, id, Erasing)
+                .ConfigureAwait(false) == 0 ? default(ChangeNotice)
+                : await EraseBatchAsync(session, new TenantId(id), audit).ConfigureAwait(false),
+            static notice => notice, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    private static async ValueTask<ChangeNotice> EraseBatchAsync(ISqlSession session, TenantId tenant, AuditScope audit)
+    {
+        if (await session.ListDomainsAsync(tenant, "", 1).ConfigureAwait(false) is [var domain])
+        {
+            var accounts = await session.NumbersAsync(
+                "SELECT id FROM account WHERE domain = $1 LIMIT $2", domain.Id.Value, BatchRows).ConfigureAwait(false);
+            await RemovedAccounts.HideAsync(session, domain, accounts.Sort(), Erasing).ConfigureAwait(false);
+            if (accounts.Length < BatchRows
+                && !await RunFirstAsync(session, s_batchesOfDomain, domain.Id.Value).ConfigureAwait(false))
+            {
+                await RemovedDomains.HideAsync(session, domain, Erasing).ConfigureAwait(false);
+                _ = await RemovedDomains.EraseAsync(session, domain.Id.Value).ConfigureAwait(false);
+                _ = audit.Add("domain.remove", tenant, domain.Name);
+            }
+
+            return new(domain.Name, Limits: true);
+        }
+
+        if (!await RunFirstAsync(session, s_batchesOfTenant, tenant.Value).ConfigureAwait(false))
+        {
+            foreach (var (name, id) in await session.ListAsync(
+                "SELECT name, coalesce(permanent_id, id) FROM tenant WHERE id = $1",
+                static row => (row.Text(0), row.Number(1)), tenant.Value).ConfigureAwait(false))
+            {
+                audit.Add("tenant.remove", tenant, name).RemovedId = id;
+            }
+
+            await TenantStore.DeleteAsync(session, tenant).ConfigureAwait(false);
+        }
+
+        return default;
+    }
+
+    /// <summary>Runs the statements until one changes a row. Returns false if none does.</summary>
+    private static async ValueTask<bool> RunFirstAsync(ISqlSession session, string[] statements, long owner)
+    {
+        foreach (var sql in statements)
+        {
+            if (await session.RunAsync(sql, owner, BatchRows).ConfigureAwait(false) > 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,102 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using MailCluster.Frontend.Tests.Management;
+using MailCluster.Testing;
+using MailKit;
+using MailKit.Net.Smtp;
+using MailKit.Security;
+using MimeKit;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Lifecycle;
+
+public sealed class SqliteLifecycleNode() : LifecycleNode(isCluster: false);
+
+public sealed class PostgresLifecycleNode() : LifecycleNode(isCluster: true);
+
+/// <summary>A node with every protocol, whose mail for sink.test goes to <see cref="Sink"/>.</summary>
+public abstract partial class LifecycleNode(bool isCluster) : ManagedNode(isCluster)
+{
+    public string Sink { get; } = FreePort.OnLoopback().ToString();
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public static async Task SendAsync(SmtpClient client, string from, string to, string subject = "Hello")
+    {
+        using var message = new MimeMessage { Subject = subject, Body = new TextPart { Text = "Hello." } };
+        message.From.Add(MailboxAddress.Parse(from));
+        message.To.Add(MailboxAddress.Parse(to));
+        await client.SendAsync(message, Cancelled);
+    }
+
+    public static async Task UntilAsync(Func<Task<bool>> condition)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
+        deadline.CancelAfter(TimeSpan.FromMinutes(1));
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!await condition())
+        {
+            await polls.WaitForNextTickAsync(deadline.Token);
+        }
+    }
+
+    public async Task ReceiveAsync(string to, string subject = "Hello", string from = "customer@sink.test")
+    {
+        using var client = await ConnectAsync<SmtpClient>("gateway");
+        await SendAsync(client, from, to, subject);
+    }
+
+    public Task WaitForMessagesAsync(string address, int count) => UntilAsync(async () => count == (await SqlAsync(
+        "SELECT 'x' FROM message m JOIN account a ON a.id = m.mailbox JOIN domain d ON d.id = a.domain "
+        + "WHERE a.folded || '@' || d.folded = $1", address)).Length);
+
+    public IPEndPoint At(string binding) => Running.Node.Listeners.First(one => one.Binding == binding).Endpoint;
+
+    public async Task<T> ConnectAsync<T>(string binding, string? user = null)
+        where T : MailService, new()
+    {
+#pragma warning disable CA5359 // The node has a self-signed certificate.
+        var client = new T { ServerCertificateValidationCallback = (_, _, _, _) => true };
+#pragma warning restore CA5359
+        await client.ConnectAsync("127.0.0.1", At(binding).Port, SecureSocketOptions.StartTls, Cancelled);
+        if (user is not null)
+        {
+            await client.AuthenticateAsync(new SaslMechanismPlain(user, Password), Cancelled);
+        }
+
+        return client;
+    }
+
+    public HttpClient WebClient() =>
+        new(new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, _, _, _) => true })
+        {
+            BaseAddress = new($"https://{At("web")}"),
+        };
+
+    /// <summary>Logs in to the console, and returns the page that follows.</summary>
+    public async Task<string> OpenConsoleAsync(string name, string password = Password, string language = "en")
+    {
+        using var http = WebClient();
+        http.DefaultRequestHeaders.AcceptLanguage.ParseAdd(language);
+        var token = FormToken().Match(await http.GetStringAsync("/console/login", Cancelled)).Groups[1].Value;
+        using var form = new FormUrlEncodedContent([new("token", token), new("name", name), new("password", password)]);
+        using var answer = await http.PostAsync("/console/login?do=login", form, Cancelled);
+        return await answer.Content.ReadAsStringAsync(Cancelled);
+    }
+
+    protected override void Configure(Dictionary<string, string> settings)
+    {
+        settings["Sieve:Bindings:0:Endpoint"] = "127.0.0.1:0";
+        settings["Sieve:Bindings:0:Tls"] = "Implicit";
+        settings["Web:Bindings:0:Name"] = "web";
+        settings["Web:Bindings:0:Tls"] = "Implicit";
+        settings["Outbound:Enabled"] = "true";
+        settings["Outbound:HostName"] = "out.host.test";
+        settings["Outbound:Routes:0:Domain"] = "sink.test";
+        settings["Outbound:Routes:0:Hosts:0"] = Sink;
+        settings["Outbound:Routes:0:Tls"] = "None";
+    }
+
+    [GeneratedRegex("name=\"token\" value=\"([^\"]*)")]
+    private static partial Regex FormToken();
+}
