@@ -37,6 +37,7 @@ using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Passes;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.Pools;
 using MailCluster.Admin.Provisioning;
 using MailCluster.Admin.Quarantine;
@@ -188,7 +189,10 @@ internal static class AdminFeatures
             () => ShareJson.Default, ShareCommand.AddTo),
         new([typeof(QuotaOperations), typeof(PartyLimitStore)], QuotaEndpoints.Map, () => QuotaJson.Default,
             QuotaCommand.AddTo),
-        new([typeof(UsageOperations)], UsageEndpoints.Map, () => UsageJson.Default, UsageCommand.AddTo),
+        new([typeof(PlanOperations), typeof(PlanWarnings), typeof(PlanStore), typeof(ExcessSearch)], PlanEndpoints.Map,
+            () => PlanJson.Default, PlanCommand.AddTo),
+        new([typeof(UsageOperations), typeof(UsageDayOperations)], UsageEndpoints.Map, () => UsageJson.Default,
+            UsageCommand.AddTo),
         new([typeof(AdministratorOperations)], AdministratorEndpoints.Map, () => AdministratorJson.Default,
             AdministratorCommand.AddTo),
         new([typeof(PasswordRuleOperations), typeof(PasswordHint), typeof(PasswordRuleStore)],

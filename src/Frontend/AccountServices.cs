@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
@@ -72,6 +73,7 @@ internal static class AccountServices
     private static IAccountPart[] Parts(IServiceProvider node) =>
     [
         new QuotaPart(node.GetRequiredService<MailboxQuotas>()),
+        new SendingPart(node.GetRequiredService<SendingPolicy>()),
         new MailboxPart(node.GetRequiredService<MailboxRegion>().Dependencies.Preloaded),
         OwnerPart.OfUsers(node.GetRequiredService<ScriptCache>().Users, OwnerQuery.UserScripts),
         OwnerPart.OfUsers(node.GetRequiredService<MoveStore>().HeldMailboxes.Cache, OwnerQuery.Moves),

@@ -12,6 +12,7 @@ using MailCluster.Admin.DnsRecords;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Usage;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Timers;
@@ -203,6 +204,9 @@ internal static class Composition
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);
         services.AddSingleton(options.Audit).AddJobs<AuditLog>(log => [AuditRetention.CreateJob(log, options.Audit)]);
         services.AddJobs<MailTrace>(static trace => trace.CreateJobs());
+        services.AddSingleton<DailyUsage>().AddJobs<DailyUsage>(static usage => usage.CreateJobs());
+        services.AddSingleton<StorageWarningStore>().AddSingleton<StorageWarnings>()
+            .AddJobs<StorageWarnings>(static warnings => [warnings.CreateJob()]);
         services.AddJobs<UnsentMailWatch>(static watch => watch.CreateJobs());
         services.AddSingleton<RetentionSearch>().AddJobs<IServiceProvider>(static provider =>
             [provider.GetRequiredService<RetentionSweep>().CreateJob(provider.GetRequiredService<RetentionSearch>())]);

@@ -15,6 +15,8 @@ internal static partial class ConsoleComposition
     public static void AddConsole(this IServiceCollection services)
     {
         services.AddSingleton<IActivityStore, ActivityStore>().AddSingleton<LoginRecorder>();
+        services.AddSingleton<DailyUsageStore>().AddSingleton(static provider => new SentRecorder(
+            provider.GetRequiredService<DailyUsageStore>().AddSentAsync, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static provider =>
         {
             var spool = provider.GetRequiredService<ISpoolStore>();

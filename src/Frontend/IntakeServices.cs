@@ -49,6 +49,7 @@ internal static class IntakeServices
                 provider.GetRequiredService<ILoggerFactory>())
             {
                 Activity = provider.GetRequiredService<ActivityRecorder>(),
+                Sent = provider.GetRequiredService<SentRecorder>(),
                 LogsMessages = provider.GetRequiredService<Reloadable<LogOptions>>().Value.LogsMessages,
             });
 }

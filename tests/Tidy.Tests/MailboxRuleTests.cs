@@ -13,6 +13,7 @@ public sealed partial class MailboxRuleTests
         ("folder-expiry", "FolderExpiry", "FolderExpiryStore", "ExpireTrashAndJunk"),
         ("expired-records", "StoreSweeper", "StoreSweeper", "Expire"),
         ("quarantine-digest", "QuarantineDigest", "QuarantineDigest", "SendDigest"),
+        ("tenant-storage", "StorageWarnings", "StorageWarnings", "WarnOfQuota"),
     ];
 
     /// <summary>The other jobs of the cluster and its shards, which may run in every state.</summary>
@@ -34,7 +35,7 @@ public sealed partial class MailboxRuleTests
         "dkim-activation",
         "junk-training", "rspamd-lessons", "junk-lesson-limit", "report-expiry", "report-sending", "webhooks",
         "greylist-expiry", "trace-retention", "audit-retention", "dkim-rotation", "mx-check", "certificate-orders",
-        "directory-sync", "password-sealing",
+        "directory-sync", "password-sealing", "daily-usage", "daily-usage-expiry",
     ];
 
     /// <summary>The rule, the changes of state, and a constant that MoveStateTests compares with the rule.</summary>

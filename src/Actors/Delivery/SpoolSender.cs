@@ -108,6 +108,12 @@ internal sealed class SpoolSender(
         foreach (var each in row.ForEachRecipient())
         {
             trace?.Add(EventOf(each, kind, reason) with { Source = source });
+
+            // Incoming mail for a relay host is not the tenant's own.
+            if (kind == TraceKind.Sent && each.Remote is { } remote && (remote.Marks & SpoolMarks.Relayed) == 0)
+            {
+                trace?.Sent?.Count(remote.Queue.Tenant);
+            }
         }
     }
 

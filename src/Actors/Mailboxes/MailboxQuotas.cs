@@ -52,7 +52,6 @@ public sealed class MailboxQuotas : IDisposable
     private readonly QuotaMetrics _metrics;
     private readonly BoundedCache<MailboxId, MailboxQuota?> _quotas;
     private readonly BoundedCache<MailboxId, long> _justRead;
-    private readonly TenantQuotaCache _tenants;
     private volatile QuotaPolicy _policy;
 
     public MailboxQuotas(IQuotaStore store, QuotaPolicy policy, TimeProvider time, QuotaMetrics metrics)
@@ -62,7 +61,7 @@ public sealed class MailboxQuotas : IDisposable
         _metrics = metrics;
         _quotas = new(policy.CacheEntries, policy.CacheLifetime, time);
         _justRead = new(JustReadMax, TimeSpan.FromSeconds(1), time);
-        _tenants = new TenantQuotaCache(store, time);
+        Tenants = new TenantQuotaCache(store, time);
         store.Changed += _quotas.Clear;
     }
 
@@ -82,6 +81,8 @@ public sealed class MailboxQuotas : IDisposable
 
     /// <summary>Take it before a read whose results go to <see cref="Fill"/>.</summary>
     internal long Version => _quotas.Version;
+
+    internal TenantQuotaCache Tenants { get; }
 
     /// <summary>Passes the usage that was read with a recipient's address to the one check that follows.</summary>
     internal void OfferUsage(MailboxId mailbox, long octets) => _justRead.Set(mailbox, octets);
@@ -103,7 +104,8 @@ public sealed class MailboxQuotas : IDisposable
     public EffectiveLimits Of(LimitLevels levels) => ByParty(levels).InForce;
 
     internal PartyLimits ByParty(LimitLevels levels) => PartyLimits.Of(
-        _policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox, levels.OwnDomain, levels.OwnMailbox);
+        _policy.Preset, levels.Tenant, levels.Domain, levels.Mailbox, levels.OwnDomain, levels.OwnMailbox)
+        .WithPlans(levels.TenantPlan, levels.UserPlan);
 
     /// <summary>
     /// Checks the quota for a recipient. An address with several mailboxes is refused only if all are full. A full
@@ -135,7 +137,7 @@ public sealed class MailboxQuotas : IDisposable
     public async ValueTask<bool> HasRoomAsync(MailboxId mailbox, long octets, CancellationToken cancellationToken) =>
         await FindAsync(mailbox, cancellationToken) is not { } quota
         || (await HasRoomAsync(mailbox, quota.Limits, octets, cancellationToken)
-            && (quota.Total is null || await _tenants.HasAsync(quota.Total, octets, cancellationToken)));
+            && (quota.Total is null || await Tenants.HasAsync(quota.Total, octets, cancellationToken)));
 
     /// <summary>
     /// Returns whether messages of this size may be copied to Trash, which is how clients without MOVE delete. The
@@ -149,14 +151,27 @@ public sealed class MailboxQuotas : IDisposable
         || ((quota.Limits.Storage.Value is not { } limit
                 || await _store.UsedOctetsAsync(mailbox, cancellationToken) + octets <= 2 * limit)
             && (quota.Total is not { } total
-                || await _tenants.HasAsync(total with { Octets = 2 * total.Octets }, octets, cancellationToken)));
+                || await Tenants.HasAsync(total with { Octets = 2 * total.Octets }, octets, cancellationToken)));
 
-    /// <summary>Returns the mailbox's usage and its quota, which is null if unlimited.</summary>
+    /// <summary>
+    /// Returns the mailbox's usage and its quota, which is null if unlimited. If the tenant has less free space than
+    /// the mailbox, it returns the tenant's figures.
+    /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<(long Octets, long? Limit)> ShowAsync(
-        MailboxId mailbox, CancellationToken cancellationToken) =>
-        (await _store.UsedOctetsAsync(mailbox, cancellationToken),
-            (await FindAsync(mailbox, cancellationToken))?.Limits.Storage.Value);
+        MailboxId mailbox, CancellationToken cancellationToken)
+    {
+        var quota = await FindAsync(mailbox, cancellationToken);
+        return TenantStorage.Tighter(
+            (await _store.UsedOctetsAsync(mailbox, cancellationToken), quota?.Limits.Storage.Value),
+            await ShowTenantAsync(quota, cancellationToken));
+    }
+
+    /// <summary>Returns the usage and the limit of the mailbox's tenant. Without a limit, nothing is read.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    internal async ValueTask<(long Octets, long? Limit)> ShowTenantAsync(
+        MailboxQuota? quota, CancellationToken cancellationToken) => quota?.Total is { } total
+        ? (await _store.UsedByTenantAsync(total.Tenant, cancellationToken), total.Octets) : (0, null);
 
     private async ValueTask<bool> HasRoomAsync(
         MailboxId mailbox, EffectiveLimits limits, long octets, CancellationToken cancellationToken) =>

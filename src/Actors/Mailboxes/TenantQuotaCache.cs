@@ -20,6 +20,8 @@ internal sealed class TenantQuotaCache(IQuotaStore store, TimeProvider time)
 
     private readonly ConcurrentDictionary<TenantId, (long Octets, long At)> _used = [];
 
+    public long Now => time.GetTimestamp();
+
     /// <param name="octets">
     /// The declared size, or 0 if none was declared. It counts as at least 1, because no message is empty.
     /// </param>
@@ -38,14 +40,20 @@ internal sealed class TenantQuotaCache(IQuotaStore store, TimeProvider time)
             }
         }
 
-        var at = time.GetTimestamp();
+        var at = Now;
         var used = await store.UsedByTenantAsync(total.Tenant, cancellationToken);
+        Fill(total.Tenant, used, at);
+        return used + octets <= total.Octets;
+    }
+
+    /// <param name="at">The value of <see cref="Now"/> before the usage was read.</param>
+    public void Fill(TenantId tenant, long used, long at)
+    {
         if (_used.Count >= TenantsMax)
         {
             _used.Clear();
         }
 
-        _used[total.Tenant] = (used, at);
-        return used + octets <= total.Octets;
+        _used[tenant] = (used, at);
     }
 }

@@ -77,7 +77,7 @@ internal sealed class ForwardingBudgets(
 
     /// <summary>Returns the user's budget. A per-user limit of the user or the tenant is also its ceiling.</summary>
     private static int BudgetOf(SendingValue budget, SendingValue ownLimit) =>
-        ownLimit is { From: SendingLevel.Tenant or SendingLevel.User, Number: > 0 }
+        ownLimit is { From: SendingLevel.Tenant or SendingLevel.User or SendingLevel.Plan, Number: > 0 }
         && SendingSetting.Exceeds(budget.Text, ownLimit.Text) ? ownLimit.Number : budget.Number;
 
     /// <summary>Returns one count of no recipients for each limit that is set.</summary>

@@ -54,6 +54,16 @@ internal sealed class SendingPolicy : IDisposable
         Read() is { IsCompletedSuccessfully: true } read && read.GetAwaiter().GetResult() is { } rules
             ? _last = rules : null;
 
+    /// <summary>Take them before <see cref="Fresh"/>, and before a read whose results go to Fill.</summary>
+    public (long Tenants, long Users) Versions => (_tenants.Version, _users.Version);
+
+    /// <param name="rules">The host's rules. They must have no pools, because the domains were not read.</param>
+    public void Fill(SendingRules rules, TenantId tenant, Dictionary<string, string> values, long version) =>
+        _tenants.Set(tenant, rules with { Tenants = new(rules.Tenants) { [tenant] = values } }, version);
+
+    public void Fill(AccountId user, Dictionary<string, string> values, long version) =>
+        _users.Set(user, values, version);
+
     /// <summary>Returns the rules that hold for a tenant, or for tenant 0 those of the host.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<SendingRules> GetAsync(TenantId tenant)

@@ -12,6 +12,9 @@ internal enum SendingLevel
     Domain,
     User,
     Destination,
+
+    /// <summary>A tenant's plan ranks just before Tenant, and a user's plan just before User.</summary>
+    Plan,
 }
 
 internal enum SettingKind
@@ -53,6 +56,9 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
     public const string None = "none";
     public const string On = "on";
     public const string Off = "off";
+
+    /// <summary>Marks the values that a tenant's or a user's layer has from its plan.</summary>
+    public const string PlanPrefix = "plan.";
 
     public static readonly SendingSetting Pool =
         new("pool", SettingKind.Pool, SendingLevel.Host, SendingLevel.Tenant, SendingLevel.Domain);
@@ -112,6 +118,10 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
     /// </summary>
     public string TenantsName { get; } = $"tenant.{Name}";
 
+    public bool IsForPlans => Kind is SettingKind.Limit or SettingKind.Pool && Levels.Contains(SendingLevel.Tenant);
+
+    private string PlansName { get; } = PlanPrefix + Name;
+
     /// <summary>Returns a limit, or 0 for "none".</summary>
     public static int NumberOf(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -123,26 +133,31 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
 
     /// <summary>
     /// Returns the value of the most specific level that has one. A tenant's limit counts only while it does not
-    /// exceed the host's.
+    /// exceed the host's. The host's exception for a user lifts that limit, but the user's plan does not.
     /// </summary>
     /// <param name="layers">From the most general to the most specific.</param>
     public SendingValue Resolve(params ReadOnlySpan<SendingLayer> layers)
     {
         var ofHost = new SendingValue(None, SendingLevel.Configuration, IsTenants: false, None);
-        var value = ofHost;
+        (string Text, SendingLevel Level)? ofTenant = null;
         foreach (var (level, values) in layers)
         {
             if (values?.GetValueOrDefault(Name) is { } text)
             {
-                value = ofHost = new(text, level, IsTenants: false, text);
+                (ofHost, ofTenant) = (new(text, level, IsTenants: false, text), null);
+            }
+            else if (values?.GetValueOrDefault(PlansName) is { } planned && Levels.Contains(level))
+            {
+                ofHost = new(planned, SendingLevel.Plan, IsTenants: false, planned);
             }
 
             if (values?.GetValueOrDefault(TenantsName) is { } own)
             {
-                value = Exceeds(own, ofHost.Text) ? ofHost : new(own, level, IsTenants: true, ofHost.Text);
+                ofTenant = (own, level);
             }
         }
 
-        return value;
+        return ofTenant is { } lower && !Exceeds(lower.Text, ofHost.Text)
+            ? new(lower.Text, lower.Level, IsTenants: true, ofHost.Text) : ofHost;
     }
 }

@@ -119,6 +119,9 @@ public sealed record AccountRecord(
     /// <summary>The id by which other systems know the person. It is unique in the tenant.</summary>
     internal long PermanentId { get; init; }
 
+    /// <summary>The name of the user's own plan, or null.</summary>
+    internal string? Plan { get; init; }
+
     /// <summary>The person's tokens and sessions from before this time are refused.</summary>
     internal DateTimeOffset? VoidBefore { get; init; }
 

@@ -39,6 +39,12 @@ public sealed record LimitLevels(
 
     /// <summary>The tenant's own values for the mailbox.</summary>
     internal MailboxLimits OwnMailbox { get; init; } = MailboxLimits.Inherited;
+
+    /// <summary>The storage quota in the tenant's plan.</summary>
+    internal long? TenantPlan { get; init; }
+
+    /// <summary>The storage quota in the user's plan.</summary>
+    internal long? UserPlan { get; init; }
 }
 
 /// <param name="Octets">The limit on the combined size of all the tenant's mailboxes.</param>

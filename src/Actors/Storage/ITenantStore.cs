@@ -26,11 +26,23 @@ public enum DmarcAction
 /// <param name="HasSearchIndex">See <see cref="ITextIndex"/>.</param>
 public sealed record TenantTerms(
     bool IsSuspended = false, long? TotalOctets = null, int? UsersMax = null, DmarcAction Dmarc = DmarcAction.Junk,
-    bool HasSearchIndex = true);
+    bool HasSearchIndex = true)
+{
+    /// <summary>The name of the plan that supplies the limits which are null here.</summary>
+    internal string? Plan { get; init; }
+
+    internal int? DomainsMax { get; init; }
+}
+
+/// <summary>The limits of a whole tenant. Null means unlimited.</summary>
+internal readonly record struct TenantLimits(long? Octets, int? Users, int? Domains);
 
 public sealed record TenantState(TenantId Id, string Name, TenantTerms Terms, long Domains)
 {
     internal HostLock Lock { get; init; }
+
+    /// <summary>The limits in force, from <see cref="Terms"/> or else from the plan.</summary>
+    internal TenantLimits Limits { get; init; }
 
     internal bool RequiresSecondFactor { get; init; }
 

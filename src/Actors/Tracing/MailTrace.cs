@@ -61,6 +61,9 @@ public sealed class MailTrace : IAsyncDisposable
     /// <summary>Also receives every event, even if the trace is turned off.</summary>
     internal ActivityRecorder? Activity { get; init; }
 
+    /// <summary>Counts sent mail by its tenant, which an event does not name.</summary>
+    internal SentRecorder? Sent { get; init; }
+
     /// <summary>Whether each step of a delivery is also logged, even if the trace is turned off.</summary>
     internal bool LogsMessages { get; set; }
 

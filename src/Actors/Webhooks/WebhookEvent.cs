@@ -19,6 +19,7 @@ internal enum EventKinds
     MailDeferred = 16,
     Complaint = 32,
     CertificateFailed = 64,
+    TenantNearlyFull = 128,
 }
 
 /// <summary>
@@ -38,7 +39,7 @@ internal sealed record WebhookEvent(
         (EventKinds.AccountChanged, "account.changed"), (EventKinds.QuotaReached, "quota.reached"),
         (EventKinds.MailHeld, "mail.held"), (EventKinds.MailBounced, "mail.bounced"),
         (EventKinds.MailDeferred, "mail.deferred"), (EventKinds.Complaint, "mail.complaint"),
-        (EventKinds.CertificateFailed, "certificate.failed"),
+        (EventKinds.CertificateFailed, "certificate.failed"), (EventKinds.TenantNearlyFull, "tenant.nearly-full"),
     ];
 
     private static readonly string[] s_accountObjects =

@@ -9,7 +9,7 @@ internal static class CommandOverview
     [
         ("Set up and run", ["init", "serve", "doctor", "check-config", "reload", "cluster", "jobs", "certificate"]),
         ("Tenants and users",
-            ["tenant", "domain", "user", "group", "alias", "app-password", "directory", "quota", "search"]),
+            ["tenant", "domain", "user", "group", "alias", "app-password", "directory", "quota", "plan", "search"]),
         ("Mailboxes and calendars", ["mailbox", "sieve", "calendar", "contacts", "import", "export", "move"]),
         ("Sharing", ["shared-mailbox", "share", "master-login"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),

@@ -14,6 +14,9 @@ namespace MailCluster.Admin.DomainClaims;
 internal sealed class DomainClaimOperations(
     CallerDirectory lookup, DomainClaimStore claims, DomainRecords records, TimeProvider time)
 {
+    public static Refusal AtLimit(string tenant) =>
+        Refusal.Full("Too many domains", $"{tenant} has reached its domain limit. Only the host can raise it.");
+
     public async Task<Outcome<Page<DomainClaimView>>> ListAsync(
         Caller caller, PageRequest page, CancellationToken cancellationToken) =>
         (caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal ? refusal
@@ -114,6 +117,8 @@ internal sealed class DomainClaimOperations(
         {
             DirectoryChange.AlreadyExists => Refusal.Taken(
                 "The domain is in use", $"{claim.Name} is already hosted here. The host can move it."),
+            DirectoryChange.Conflict when await lookup.FindTenantAsync(caller, claim.TenantName, cancellationToken)
+                is { Limits.Domains: not null } => AtLimit(claim.TenantName),
             DirectoryChange.Conflict => Refusal.Full(
                 "Too many domains",
                 "A tenant can activate as many domains as it may have users, and at least "

@@ -4,6 +4,7 @@ using MailCluster.Admin.DomainClaims;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
@@ -13,7 +14,8 @@ namespace MailCluster.Admin.Domains;
 
 internal sealed class DomainOperations(
     CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys,
-    IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine, ReferenceOperations references)
+    IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine, ReferenceOperations references,
+    DailyUsage usage)
 {
     public async Task<Outcome<Page<DomainView>>> ListAsync(
         Caller caller, PageRequest page, CancellationToken cancellationToken)
@@ -84,7 +86,7 @@ internal sealed class DomainOperations(
         var change = await directory.AddDomainAsync(tenant, domain.Name, cancellationToken);
         if (Refusal.From(change, "domain", domain.Name) is { } refusal)
         {
-            return refusal;
+            return change == DirectoryChange.Conflict ? DomainClaimOperations.AtLimit(tenant) : refusal;
         }
 
         var view = await directory.FindDomainAsync(domain.Name, cancellationToken) is { } added
@@ -127,6 +129,7 @@ internal sealed class DomainOperations(
                 + "(--with-users on the command line).");
         }
 
+        await usage.RecordAsync(domain.Tenant, cancellationToken);
         var preview = await references.PreviewDomainAsync(caller, name, skipsQueue: false, cancellationToken);
         using var audit = caller.Audit("domain.remove", domain).Set("withUsers", null, withContents);
         var change = await directory.RemoveDomainAsync(name, withContents, cancellationToken);

@@ -2,13 +2,15 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Usage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Lifecycle;
 
 /// <summary>Terminates a tenant with all that it has, and undoes that.</summary>
-internal sealed class TerminationOperations(CallerDirectory lookup, TerminationStore store, ClusterUpgrade upgrade)
+internal sealed class TerminationOperations(
+    CallerDirectory lookup, TerminationStore store, ClusterUpgrade upgrade, DailyUsage usage)
 {
     /// <summary>A new order must neither get the old customer's mail nor be erased with it.</summary>
     /// <param name="name">The tenant, or the domain or user that belongs to it.</param>
@@ -41,6 +43,7 @@ internal sealed class TerminationOperations(CallerDirectory lookup, TerminationS
         lookup.Tenant(caller, Permission.ChangeHost, name, cancel)
         .Validate(() => LockOperations.RequireUpgrade(upgrade)).RunAsync<TerminationView>(async tenant =>
         {
+            await usage.RecordAsync(tenant.Id, cancel);
             using var audit = caller.Audit("tenant.terminate", tenant.Id, tenant.Name)
                 .Set("terminated", tenant.Lock == HostLock.Terminated, true).Set("forGood", false, forGood);
             await store.TerminateAsync(tenant.Id, forGood, cancel);

@@ -25,10 +25,13 @@ internal sealed class MailboxOperations(
             return Refusal.NotFound("mailbox", address);
         }
 
+        var shared = await quotas.ShowTenantAsync(quota, cancellationToken);
         return new MailboxView(
             account.Address, account.Suspended, totals.Messages, totals.Octets, totals.Oldest, totals.Newest,
             quota.Limits.Storage.Value, QuotaOperations.Percent(totals.Octets, quota.Limits))
         {
+            TenantLimitOctets = shared.Limit,
+            TenantOctets = shared.Limit is null ? null : shared.Octets,
             SuspendedBy = !account.Suspended ? null
                 : (await suspensions.FindAsync(caller, address, cancellationToken)).Value?.SuspendedBy,
         };

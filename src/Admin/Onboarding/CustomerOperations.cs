@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Administrators;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.Tenants;
 using MailCluster.Storage.Stores;
 
@@ -10,7 +11,7 @@ namespace MailCluster.Admin.Onboarding;
 /// <summary>Adds a tenant with its first domain and administrator: all of them, or none.</summary>
 internal sealed class CustomerOperations(
     CustomerStore store, Invitations invitations, NewPasswords hasher, TimeProvider time,
-    PasswordRuleOperations rule)
+    PasswordRuleOperations rule, TenantOperations tenants)
 {
     public async Task<Outcome<CustomerView>> AddAsync(
         Caller caller, NewCustomer customer, CancellationToken cancellationToken)
@@ -18,7 +19,9 @@ internal sealed class CustomerOperations(
         var terms = caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(customer.Name)
             ?? CheckDomain(customer.Domain) ?? CheckAdministrator(caller, customer)
             ?? await rule.CheckAsync(caller, customer.Administrator ?? "", customer.Password, cancellationToken)
-            ?? TenantOperations.Apply(new TenantTerms(), new(null, customer.TotalStorage, customer.MaxUsers));
+            ?? await tenants.CheckAsync(
+                caller, new(null, customer.TotalStorage, customer.MaxUsers) { Plan = customer.Plan },
+                cancellationToken);
         if (terms.IsRefused)
         {
             return terms.Refusal;
@@ -43,7 +46,8 @@ internal sealed class CustomerOperations(
 
         using var audit = Audit(caller, rows);
         return await store.AddAsync(rows, cancellationToken) is var (kind, taken)
-            ? Refusal.From(DirectoryChange.AlreadyExists, kind, taken)!
+            ? kind == CustomerStore.MissingPlan ? PlanOperations.Unknown(taken)
+                : Refusal.From(DirectoryChange.AlreadyExists, kind, taken)!
             : new CustomerView(customer.Name, customer.Domain, access);
     }
 

@@ -56,7 +56,8 @@ internal sealed record NewCustomer(
     [property: Description("The administrator's password. Without it, the response has an invitation link")]
     string? Password = null,
     [property: Description(LimitText.SizeForms + ", or none")] string? TotalStorage = null,
-    [property: Description("A number of users, or none")] string? MaxUsers = null);
+    [property: Description("A number of users, or none")] string? MaxUsers = null,
+    [property: Description("The name of a plan")] string? Plan = null);
 
 internal sealed record CustomerView(string Name, string? Domain, AccessView? Administrator);
 

@@ -97,7 +97,7 @@ internal static class ProvisioningEndpoints
     }
 
     /// <summary>A response without Location refers to the URL of the request (RFC 9110 §15.3.2).</summary>
-    private static async Task<Results<Ok<T>, Created<T>, ProblemHttpResult>> SendAsync<T>(
+    internal static async Task<Results<Ok<T>, Created<T>, ProblemHttpResult>> SendAsync<T>(
         Task<Outcome<Provisioned<T>>> operation)
     {
         var outcome = await operation;

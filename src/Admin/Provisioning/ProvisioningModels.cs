@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Provisioning;
@@ -11,7 +12,9 @@ internal sealed record TenantDefinition(
     [property: Description(LimitText.SizeForms + ", or none. Default: none")] string? TotalStorage = null,
     [property: Description("A number of users, or none. Default: none")] string? MaxUsers = null,
     [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
-    [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true);
+    [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true,
+    [property: Description(PlanText.FieldDescription)] string? Plan = null,
+    [property: Description(TenantView.DomainsDescription)] string? MaxDomains = null);
 
 internal sealed record DomainDefinition(
     [property: Description("The tenant; created if it does not exist. Default: the present one, or the domain's name")]
@@ -23,7 +26,8 @@ internal sealed record UserDefinition(
     [property: Description(NewUser.HashDescription)] string? Hash = null,
     [property: Description("False resumes the user. Without it, only the caller's own suspension is lifted")]
     bool? Suspended = null,
-    [property: Description("The full name. Without it, the name stays as it is")] string? Name = null);
+    [property: Description("The full name. Without it, the name stays as it is")] string? Name = null,
+    [property: Description(PlanText.FieldDescription)] string? Plan = null);
 
 internal sealed record AliasDefinition(IReadOnlyList<string> Targets);
 

@@ -6,6 +6,7 @@ using MailCluster.Admin.Domains;
 using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Names;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.Quotas;
 using MailCluster.Admin.SecondFactors;
 using MailCluster.Admin.Tenants;
@@ -24,15 +25,15 @@ internal sealed class ProvisioningOperations(
     CallerDirectory lookup, TenantOperations tenants, DomainOperations domains, UserOperations users,
     AliasOperations aliases, AliasChanges aliasChanges, QuotaOperations quotas, SuspensionOperations suspensions,
     ReplacedHashStore replaced, AdministratorOperations administrators, AdministratorStore administratorStore,
-    NameOperations names, NewPasswords hasher)
+    NameOperations names, NewPasswords hasher, PlanOperations plans)
 {
     public async Task<Outcome<Provisioned<TenantView>>> PutTenantAsync(
         Caller caller, string name, TenantDefinition wanted, CancellationToken cancellationToken)
     {
         var change = new TenantChange(
             wanted.Suspended ?? false, wanted.TotalStorage ?? "none", wanted.MaxUsers ?? "none", wanted.Dmarc ?? "junk",
-            wanted.SearchIndex);
-        var terms = TenantOperations.Apply(new TenantTerms(), change);
+            wanted.SearchIndex) { Plan = wanted.Plan, MaxDomains = wanted.MaxDomains };
+        var terms = await tenants.CheckAsync(caller, change, cancellationToken);
         if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(name) ?? terms.Refusal) is { } refusal)
         {
             return refusal;
@@ -43,16 +44,22 @@ internal sealed class ProvisioningOperations(
             return ended;
         }
 
+        var first = new NewTenant(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex);
         var added = await lookup.FindTenantAsync(caller, name, cancellationToken) is null && !(await tenants.AddAsync(
-            caller, new(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex),
-            cancellationToken)).IsRefused;
+            caller, first with { Plan = change.Plan, MaxDomains = change.MaxDomains }, cancellationToken)).IsRefused;
         var old = (await lookup.FindTenantAsync(caller, name, cancellationToken))?.Terms;
         caller.Warn(old is { IsSuspended: true } && wanted.Suspended is null
             ? $"The request omits \"suspended\", so it resumes {name}. PATCH keeps omitted fields." : null);
-        return old != terms.Value
-            && await tenants.ChangeAsync(caller, name, change, cancellationToken) is { } failure
-                ? failure
-                : Of(await tenants.FindAsync(caller, name, cancellationToken), added);
+        if (old is not null && old == TenantOperations.Apply(old, change).Value)
+        {
+            await tenants.WarnOfPlanAsync(caller, name, change, cancellationToken);
+        }
+        else if (await tenants.ChangeAsync(caller, name, change, cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        return Of(await tenants.FindAsync(caller, name, cancellationToken), added);
     }
 
     public async Task<Outcome<Provisioned<DomainView>>> PutDomainAsync(
@@ -90,7 +97,8 @@ internal sealed class ProvisioningOperations(
         var found = await CreateAsync(
             () => users.FindAsync(caller, address, cancellationToken),
             () => users.AddAsync(
-                caller, new(address, wanted.Password, wanted.Hash) { Name = wanted.Name }, cancellationToken));
+                caller, new(address, wanted.Password, wanted.Hash) { Name = wanted.Name, Plan = wanted.Plan },
+                cancellationToken));
         if (found.IsRefused || await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
         {
             return found.Refusal ?? Refusal.NotFound("user", address);
@@ -99,6 +107,13 @@ internal sealed class ProvisioningOperations(
         if (TerminationOperations.RefuseIfTerminated(user.Lock, address) is { } ended)
         {
             return ended;
+        }
+
+        // A tenant may repeat the present plan.
+        if (wanted.Plan is { } plan && (caller.IsHost || PlanText.NameOf(plan) != user.Plan)
+            && await plans.AssignAsync(caller, address, plan, cancellationToken) is { } unplanned)
+        {
+            return unplanned;
         }
 
         if (wanted.Name is { } name && await names.SetAsync(caller, address, name, cancellationToken) is { } invalid)

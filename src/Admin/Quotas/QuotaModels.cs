@@ -6,7 +6,7 @@ namespace MailCluster.Frontend.Admin;
 
 public sealed record LimitView(
     [property: Description("The limit, or null if there is none")] long? Value,
-    [property: Description("Where the limit is set: configuration, tenant, domain or mailbox")] string From)
+    [property: Description("Where the limit is set: configuration, plan, tenant, domain or mailbox")] string From)
 {
     [Description("Whose value applies: host or tenant. Omitted with the next four if the tenant has set none")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

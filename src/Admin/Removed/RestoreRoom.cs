@@ -40,7 +40,8 @@ internal sealed class RestoreRoom(IRemovedStore removed, IQuotaStore store, Mail
                 RemovedUserOctets, Folded.Domain(domain.Name), Folded.LocalPart(localPart), -domain.Tenant.Value),
             cancellationToken);
         var total = await engine.ReadAsync(
-            session => session.NumberAsync("SELECT total_octets FROM tenant WHERE id = $1", domain.Tenant.Value),
+            session => session.NumberAsync(
+                $"SELECT {PlanSql.TotalOctets} FROM tenant t WHERE id = $1", domain.Tenant.Value),
             cancellationToken);
         return octets > 0 && await store.UsedByTenantAsync(domain.Tenant, cancellationToken) + octets > total
             ? s_full : null;

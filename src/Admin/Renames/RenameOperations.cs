@@ -149,6 +149,8 @@ internal sealed class RenameOperations(
             return ended;
         }
 
+        caller.Warn(domain.Tenant != tenant.Id && tenant.Domains >= tenant.Limits.Domains
+            ? $"With {domain.Name}, {tenant.Name} exceeds its domain limit." : null);
         var report = await FindAsync(
             caller, domain.Tenant == tenant.Id ? null : AddressChange.Move(domain, tenant.Id), wanted.DryRun,
             cancellationToken);
@@ -216,7 +218,7 @@ internal sealed class RenameOperations(
     {
         List<string> notes = tenant.Terms.IsSuspended ? [$"{tenant.Name} is suspended, and so is this domain now."]
             : [];
-        if (await limits.UsedByTenantAsync(tenant.Id, CancellationToken.None) >= tenant.Terms.TotalOctets)
+        if (await limits.UsedByTenantAsync(tenant.Id, CancellationToken.None) >= tenant.Limits.Octets)
         {
             notes.Add($"{tenant.Name} has now reached its storage limit, so new mail for it is refused.");
         }

@@ -57,7 +57,7 @@ internal sealed record SendingChange(
 internal sealed record SendingValueView(
     [property: Description("The name of the field that changes the setting")] string Name,
     [property: Description("The value in effect")] string Value,
-    [property: Description("configuration, host, tenant, domain, user or destination")] string From,
+    [property: Description("configuration, host, plan, tenant, domain, user or destination")] string From,
     [property: Description("True if the tenant has set this limit itself")] bool IsSetByTenant,
     [property: Description("For a limit, the highest value that the tenant may set")] string? Ceiling,
     [property: Description("The value that is stored at this level for the caller's side, if any")] string? Stored);

@@ -26,7 +26,7 @@ internal sealed record SwitchView(
     string Name,
     [property: Description("on, off or default: the stricter of both parties' settings")] string Setting,
     [property: Description("Whether both the host and the tenant allow it")] bool IsOn,
-    [property: Description("For a user, the tenant's setting")] bool IsOnByDefault,
+    [property: Description("For a user, the tenant's setting. For a tenant, its plan's")] bool IsOnByDefault,
     [property: Description("The host's setting: on, off or default")] string? Host = null,
     [property: Description("The tenant's setting: on, off or default")] string? Tenant = null,
     [property: Description("Who has turned it off, here or by default: host, tenant or both")]

@@ -76,9 +76,10 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
             // Nodes of version 0.7.0 read only the tenant's switches.
             var party = upgrade.IsPast07 ? caller.Party : Party.Tenant;
 
-            // For a tenant, on is the default.
+            // For a tenant, on is the default. Only an exception to its plan is stored.
             var stored = user is null && isOn == true ? null : isOn;
-            var now = old.With(caller.Party, bit, null).With(party, bit, stored);
+            var now = old.With(caller.Party, bit, null)
+                .With(party, bit, old.Of(party).OffByDefault.HasFlag(bit) ? isOn : stored);
             now = caller.IsHost && (isOn == true || !change.IsForm) ? now.Overruled(bit, stored) : now;
             audit.Set(one.Name, Text(old.Of(party).SettingOf(bit)), Text(now.Of(party).SettingOf(bit)));
             if (party == Party.Host)

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
@@ -27,6 +28,11 @@ internal static class TenantCommand
     private static Option<string?> MaxUsers() => new("--max-users")
     {
         Description = "Limits the number of users, not counting each domain's postmaster. A number, or none",
+    };
+
+    private static Option<string?> MaxDomains() => new("--max-domains")
+    {
+        Description = "Limits the number of domains. A number, or none. Where a limit is none, the plan's applies",
     };
 
     private static Option<string?> Dmarc()
@@ -57,10 +63,11 @@ internal static class TenantCommand
     private static Command Add(Terminal terminal, AdminTarget target)
     {
         var (storage, users, dmarc, index) = (TotalStorage(), MaxUsers(), Dmarc(), SearchIndex());
+        var (plan, domains) = (PlanCommand.PlanOption(), MaxDomains());
         var command = new Command(
             "add", "Adds a tenant; add its domains with 'domain add DOMAIN --tenant NAME'")
         {
-            Name(), storage, users, dmarc, index,
+            Name(), plan, storage, users, domains, dmarc, index,
         };
         command.SetExamples("tenant add 'Example Ltd' --total-storage 50G --max-users 20");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -70,7 +77,11 @@ internal static class TenantCommand
                 HttpMethod.Post, "tenants",
                 new NewTenant(
                     name, arguments.GetValue(storage), arguments.GetValue(users), arguments.GetValue(dmarc),
-                    IsOn(arguments.GetValue(index))),
+                    IsOn(arguments.GetValue(index)))
+                {
+                    Plan = arguments.GetValue(plan),
+                    MaxDomains = arguments.GetValue(domains),
+                },
                 TenantJson.Default.NewTenant, cancellationToken);
             terminal.Line($"Tenant {name} was added.");
         });
@@ -121,7 +132,8 @@ internal static class TenantCommand
                 ["DMARC", tenant.Dmarc],
                 ["Search index", tenant.SearchIndex ? "on" : "off"],
                 ["Id", tenant.Id ?? "-"],
-                ["Domains", tenant.Domains.ToString(CultureInfo.InvariantCulture)],
+                ["Plan", tenant.Plan ?? "-"],
+                ["Domains", tenant.MaxDomains is { } max ? $"{tenant.Domains} of {max}" : $"{tenant.Domains}"],
                 .. domains.Select(row => new[] { "", row.Name }),
             ], "");
         });
@@ -130,20 +142,26 @@ internal static class TenantCommand
     private static Command Set(Terminal terminal, AdminTarget target)
     {
         var (storage, users, dmarc, index) = (TotalStorage(), MaxUsers(), Dmarc(), SearchIndex());
+        var (plan, domains) = (PlanCommand.PlanOption(), MaxDomains());
         var command = new Command("set", "Changes the given settings of a tenant and leaves the others unchanged")
         {
-            Name(), storage, users, dmarc, index,
+            Name(), plan, storage, users, domains, dmarc, index,
         };
         command.Validators.Add(result =>
         {
             if (((string?[])[
                 result.GetValue(storage), result.GetValue(users), result.GetValue(dmarc), result.GetValue(index),
+                result.GetValue(plan), result.GetValue(domains),
             ]).All(static value => value is null))
             {
-                result.AddError("Name what to set: --total-storage, --max-users, --dmarc or --search-index.");
+                result.AddError(
+                    "Name what to set: --total-storage, --max-users, --max-domains, --plan, --dmarc or "
+                    + "--search-index.");
             }
         });
-        command.SetExamples("tenant set 'Example Ltd' --max-users 30", "tenant set 'Example Ltd' --dmarc refuse");
+        command.SetExamples(
+            "tenant set 'Example Ltd' --max-users 30", "tenant set 'Example Ltd' --plan basic",
+            "tenant set 'Example Ltd' --dmarc refuse");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var name = arguments.GetRequiredValue<string>(NameArgument);
@@ -151,7 +169,11 @@ internal static class TenantCommand
                 HttpMethod.Patch, Path(name),
                 new TenantChange(
                     null, arguments.GetValue(storage), arguments.GetValue(users), arguments.GetValue(dmarc),
-                    IsOn(arguments.GetValue(index))),
+                    IsOn(arguments.GetValue(index)))
+                {
+                    Plan = arguments.GetValue(plan),
+                    MaxDomains = arguments.GetValue(domains),
+                },
                 TenantJson.Default.TenantChange, cancellationToken);
             terminal.Line($"The settings of {name} were changed.");
         });

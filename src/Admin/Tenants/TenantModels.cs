@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -28,6 +30,19 @@ public sealed record TenantView(
     [Description("Whether its users and administrators need a second factor, and mail clients an app password")]
     public bool RequiresSecondFactor { get; init; }
 
+    [Description("The plan, which supplies the limits that the host has not set for this tenant")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Plan { get; init; }
+
+    [Description("Domain limit; omitted if unlimited")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? MaxDomains { get; init; }
+
+    /// <summary>The limits that are set for the tenant itself. A form must not save those of the plan.</summary>
+    internal TenantLimits Own { get; init; }
+
+    internal const string DomainsDescription = "A number of domains, or none for the plan's. If omitted, it stays";
+
     internal const string SearchIndexDescription = "Whether a full-text index is kept to speed up IMAP searches";
 
     internal const string DmarcDescription =
@@ -40,7 +55,16 @@ public sealed record NewTenant(
     [property: Description(LimitText.SizeForms + ", or none")] string? TotalStorage = null,
     [property: Description("A number of users, or none")] string? MaxUsers = null,
     [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
-    [property: Description(TenantView.SearchIndexDescription + ". Default: true")] bool? SearchIndex = null);
+    [property: Description(TenantView.SearchIndexDescription + ". Default: true")] bool? SearchIndex = null)
+{
+    [Description(PlanText.FieldDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Plan { get; init; }
+
+    [Description(TenantView.DomainsDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? MaxDomains { get; init; }
+}
 
 public sealed record TenantChange(
     [property: Description("True blocks logins and refuses new mail")] bool? Suspended = null,
@@ -48,4 +72,13 @@ public sealed record TenantChange(
     [property: Description("A number of users, or none")] string? MaxUsers = null,
     [property: Description(TenantView.DmarcDescription)] string? Dmarc = null,
     [property: Description(TenantView.SearchIndexDescription + ". False also deletes the existing index")]
-    bool? SearchIndex = null);
+    bool? SearchIndex = null)
+{
+    [Description(PlanText.FieldDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Plan { get; init; }
+
+    [Description(TenantView.DomainsDescription)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? MaxDomains { get; init; }
+}

@@ -1,7 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.References;
+using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
@@ -10,7 +12,8 @@ namespace MailCluster.Admin.Tenants;
 
 /// <summary>Manages tenants: the customers who own domains, with their overall limits and their suspension.</summary>
 internal sealed class TenantOperations(
-    CallerDirectory lookup, ITenantStore tenants, ReferenceOperations references)
+    CallerDirectory lookup, ITenantStore tenants, ReferenceOperations references, PlanOperations plans,
+    PlanWarnings warnings, DailyUsage usage)
 {
     /// <summary>Returns null if the text can be the name of a tenant.</summary>
     public static Refusal? CheckName(string name) =>
@@ -48,8 +51,9 @@ internal sealed class TenantOperations(
             return refusal;
         }
 
-        var terms = Apply(
-            new TenantTerms(), new(null, tenant.TotalStorage, tenant.MaxUsers, tenant.Dmarc, tenant.SearchIndex));
+        var asked = new TenantChange(null, tenant.TotalStorage, tenant.MaxUsers, tenant.Dmarc, tenant.SearchIndex);
+        var terms = await CheckAsync(
+            caller, asked with { Plan = tenant.Plan, MaxDomains = tenant.MaxDomains }, cancellationToken);
         if (terms.IsRefused)
         {
             return terms.Refusal;
@@ -70,7 +74,7 @@ internal sealed class TenantOperations(
     public async Task<Refusal?> ChangeAsync(
         Caller caller, string name, TenantChange change, CancellationToken cancellationToken)
     {
-        if ((caller.Require(Permission.ChangeHost) ?? Apply(new TenantTerms(), change).Refusal) is { } refusal)
+        if ((await CheckAsync(caller, change, cancellationToken)).Refusal is { } refusal)
         {
             return refusal;
         }
@@ -100,7 +104,28 @@ internal sealed class TenantOperations(
             await tenants.ForgetWordsAsync(found.Id, cancellationToken);
         }
 
+        if (done == DirectoryChange.Done)
+        {
+            await WarnOfPlanAsync(caller, name, change, cancellationToken);
+        }
+
         return Refusal.From(done, "tenant", name);
+    }
+
+    /// <summary>Checks the permission and the request, and returns the terms that a new tenant would get.</summary>
+    public async Task<Outcome<TenantTerms>> CheckAsync(Caller caller, TenantChange change, CancellationToken cancel)
+    {
+        var terms = caller.Require(Permission.ChangeHost) ?? Apply(new TenantTerms(), change);
+        return terms.IsRefused ? terms : await plans.CheckTermsAsync(caller, terms.Value, cancel) ?? terms;
+    }
+
+    /// <summary>After a request that names a plan, tells the caller what exceeds the limits.</summary>
+    public async Task WarnOfPlanAsync(Caller caller, string name, TenantChange change, CancellationToken cancel)
+    {
+        if (change.Plan is not null && await lookup.FindTenantAsync(caller, name, cancel) is { } tenant)
+        {
+            await warnings.OfTenantAsync(caller, tenant, cancel);
+        }
     }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken)
@@ -115,6 +140,7 @@ internal sealed class TenantOperations(
             return Refusal.NotFound("tenant", name);
         }
 
+        await usage.RecordAsync(found.Id, cancellationToken);
         var preview = await references.PreviewTenantAsync(caller, name, cancellationToken);
         using var audit = caller.Audit("tenant.remove", found.Id, found.Name);
         Record(audit, found.Terms, null).RemovedId = found.PermanentId;
@@ -133,6 +159,7 @@ internal sealed class TenantOperations(
     internal static AuditEntry Record(AuditEntry audit, TenantTerms? old, TenantTerms? now) => audit
         .Set("suspended", old?.IsSuspended, now?.IsSuspended).Set("totalOctets", old?.TotalOctets, now?.TotalOctets)
         .Set("maxUsers", old?.UsersMax, now?.UsersMax).Set("searchIndex", old?.HasSearchIndex, now?.HasSearchIndex)
+        .Set("plan", old?.Plan, now?.Plan).Set("maxDomains", old?.DomainsMax, now?.DomainsMax)
         .Set("dmarc", old is null ? null : TextOf(old.Dmarc), now is null ? null : TextOf(now.Dmarc));
 
     internal static Outcome<TenantTerms> Apply(TenantTerms terms, TenantChange change)
@@ -141,6 +168,7 @@ internal sealed class TenantOperations(
         {
             IsSuspended = change.Suspended ?? terms.IsSuspended,
             HasSearchIndex = change.SearchIndex ?? terms.HasSearchIndex,
+            Plan = change.Plan is null ? terms.Plan : PlanText.NameOf(change.Plan),
         };
         if (change.TotalStorage is { } storage)
         {
@@ -162,6 +190,16 @@ internal sealed class TenantOperations(
             terms = terms with { UsersMax = number == MailboxLimits.None ? null : (int)number };
         }
 
+        if (change.MaxDomains is { } domains)
+        {
+            if (!LimitText.TryNumber(domains, int.MaxValue, out var number) || number is null)
+            {
+                return Refusal.Invalid("The number of domains", $"Use a number from 1 to {int.MaxValue}, or none.");
+            }
+
+            terms = terms with { DomainsMax = number == MailboxLimits.None ? null : (int)number };
+        }
+
         if (change.Dmarc is not { } dmarc)
         {
             return terms;
@@ -174,11 +212,14 @@ internal sealed class TenantOperations(
     }
 
     private static TenantView View(TenantState row) => new(
-        row.Name, row.Terms.IsSuspended, row.Domains, row.Terms.TotalOctets, row.Terms.UsersMax,
+        row.Name, row.Terms.IsSuspended, row.Domains, row.Limits.Octets, row.Limits.Users,
         TextOf(row.Terms.Dmarc), row.Terms.HasSearchIndex)
     {
         Locked = row.Lock == HostLock.Locked,
         Terminated = row.Lock == HostLock.Terminated,
+        Plan = row.Terms.Plan,
+        MaxDomains = row.Limits.Domains,
+        Own = new(row.Terms.TotalOctets, row.Terms.UsersMax, row.Terms.DomainsMax),
         Id = IdentityRules.Text(row.PermanentId),
         RequiresSecondFactor = row.RequiresSecondFactor,
     };

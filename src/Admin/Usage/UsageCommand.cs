@@ -9,7 +9,57 @@ namespace MailCluster.Admin.Usage;
 
 internal static class UsageCommand
 {
-    public static void AddTo(AdminCommands commands) => commands.Add(Make);
+    public static void AddTo(AdminCommands commands)
+    {
+        commands.Add(Make);
+        commands.AddToGroup("tenant", Days);
+    }
+
+    private static Command Days(Terminal terminal, AdminTarget target)
+    {
+        var name = new Argument<string?>("name")
+        {
+            Description = "The tenant. Default: all, including removed ones", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var id = new Option<string?>("--id") { Description = "Selects a tenant by its id, even if it was removed" };
+        var from = new Option<string?>("--from") { Description = "The first day (UTC). Default: the month's first" };
+        var to = new Option<string?>("--to") { Description = "The last day. Default: today" };
+        var json = JsonOption.ForArray(terminal);
+        var csv = new Option<bool>("--csv") { Description = "Prints CSV with a header row" };
+        var command = new Command("usage", "Lists users, storage and sent mail by day")
+        {
+            name, id, from, to, json, csv,
+        };
+        command.SetExamples("tenant usage 'Example Ltd'", "tenant usage --from 2026-11-01 --to 2026-11-30 --csv");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            var query = new UrlQuery("usage/days").Add("tenant", arguments.GetValue(name))
+                .Add("tenantId", arguments.GetValue(id)).Add("from", arguments.GetValue(from))
+                .Add("to", arguments.GetValue(to));
+            var days = await client.ListAsync(query.ToString(), UsageJson.Default.PageUsageDayView, cancellationToken);
+            json.PrintListOr(
+                arguments, days, UsageJson.Default.UsageDayView, () => Show(terminal, days, arguments.GetValue(csv)));
+        });
+    }
+
+    private static void Show(Terminal terminal, List<UsageDayView> days, bool asCsv)
+    {
+        var rows = days.ConvertAll(day => new[]
+        {
+            day.DayText(), day.TenantId, day.Tenant, day.Plan ?? "", Number(day.Users), day.PlansText(),
+            Number(day.Domains), asCsv ? Number(day.Octets) : StorageText.Size(day.Octets), Number(day.Sent),
+        });
+        if (asCsv)
+        {
+            terminal.Line("day,tenantId,tenant,plan,users,usersByPlan,domains,octets,sent");
+            rows.ForEach(row => terminal.Line(CsvText.Line(row)));
+            return;
+        }
+
+        terminal.Table(
+            ["Day", "Id", "Tenant", "Plan", "Users", "By plan", "Domains", "Storage", "Sent"], [.. rows],
+            "Nothing was recorded on these days. Usage is sampled once an hour.");
+    }
 
     private static Command Make(Terminal terminal, AdminTarget target)
     {
@@ -42,6 +92,11 @@ internal static class UsageCommand
                     .Add("domain", arguments.GetValue(domain)).Add("month", arguments.GetValue(month)),
                 cancellationToken);
             Show(terminal, rows, arguments.GetValue(json), arguments.GetValue(csv));
+            if (rows.Exists(static row => row.SizesUnknown))
+            {
+                terminal.Error.WriteLine(
+                    "Warning: Sizes that were not recorded in that month are 0. Omit --month for the present ones.");
+            }
         });
     }
 

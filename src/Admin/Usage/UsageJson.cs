@@ -6,4 +6,5 @@ namespace MailCluster.Admin.Usage;
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(Page<UsageView>))]
+[JsonSerializable(typeof(Page<UsageDayView>))]
 internal sealed partial class UsageJson : JsonSerializerContext;

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.Frontend.Admin;
 
@@ -10,4 +11,9 @@ public sealed record UsageView(
     [property: Description("Messages received in the month")] long Received,
     long ReceivedOctets,
     [property: Description("Messages that clients retrieved in the month")] long Fetched,
-    long FetchedOctets);
+    long FetchedOctets)
+{
+    [Description("True if users, messages and octets are 0 because they were not recorded in that past month")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool SizesUnknown { get; init; }
+}

@@ -3,10 +3,12 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Usage;
 
-internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenants, MailTrace trace, TimeProvider time)
+internal sealed class UsageOperations(
+    CallerDirectory lookup, ITenantStore tenants, DailyUsageStore days, MailTrace trace, TimeProvider time)
 {
     public async Task<Outcome<Page<UsageView>>> ListAsync(
         Caller caller, UsageRequest request, PageRequest page, CancellationToken cancellationToken)
@@ -38,8 +40,24 @@ internal sealed class UsageOperations(CallerDirectory lookup, ITenantStore tenan
         await trace.FlushAsync(cancellationToken);
         var rows = await tenants.ListUsageAsync(
             scope.Value, page.After, (month.Year * 100) + month.Month, page.RowsToRead, cancellationToken);
-        return page.Of(rows, row => View(row, suffix), row => row.Name);
+        var (first, now) = (new DateOnly(month.Year, month.Month, 1), time.GetUtcNow());
+        if (first >= new DateOnly(now.Year, now.Month, 1))
+        {
+            return page.Of(rows, row => View(row, suffix), row => row.Name);
+        }
+
+        var recorded = scope.Value is not UsageScope.Tenants ? []
+            : await days.FindLastAsync(rows.Select(static row => row.Name), first, cancellationToken);
+        return page.Of(rows, row => Past(View(row, suffix), recorded.GetValueOrDefault(row.Name)), row => row.Name);
     }
+
+    private static UsageView Past(UsageView row, UsageDay? day) => row with
+    {
+        Users = day?.Users ?? 0,
+        Messages = day?.Messages ?? 0,
+        Octets = day?.Octets ?? 0,
+        SizesUnknown = day is null,
+    };
 
     private static UsageView View(UsageRow row, string suffix) => new(
         row.Name + suffix, row.Users, row.Messages, row.Octets, row.Traffic.Received, row.Traffic.ReceivedOctets,

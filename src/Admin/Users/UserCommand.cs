@@ -5,6 +5,7 @@ using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Mailboxes;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Search;
 using MailCluster.Frontend.Admin;
@@ -23,7 +24,8 @@ internal static class UserCommand
         var name = new Option<string?>("--name") { Description = "The user's full name" };
         var mustChange = new Option<bool>("--must-change") { Description = "Forces a change at the first login" };
         var invite = new Option<bool>("--invite") { Description = "Prints a link for choosing the password" };
-        var command = new Command("add", "Adds a user with a mailbox") { address, name, mustChange, invite };
+        var plan = PlanCommand.PlanOption();
+        var command = new Command("add", "Adds a user with a mailbox") { address, name, plan, mustChange, invite };
         password.AddTo(command);
         password.Exclude(command, invite);
         command.SetExamples(
@@ -36,6 +38,7 @@ internal static class UserCommand
             var wanted = new NewUser(user)
             {
                 Name = arguments.GetValue(name),
+                Plan = arguments.GetValue(plan),
                 MustChangePassword = arguments.GetValue(mustChange),
             };
             if (arguments.GetValue(invite))

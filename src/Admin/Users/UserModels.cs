@@ -15,6 +15,10 @@ public sealed record UserView(
     [Description("The permanent id. It survives renames, exports and restores, and is unique in the tenant")]
     public string? Id { get; init; }
 
+    [Description("The user's own plan, which overrides the tenant's")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Plan { get; init; }
+
     [Description("True if the user comes from the tenant's LDAP directory, which checks the password")]
     public bool FromDirectory { get; init; }
 
@@ -52,6 +56,10 @@ public sealed record NewUser(
     [Description("The user's full name")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Name { get; init; }
+
+    [Description("The name of a plan. Only the host sets it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Plan { get; init; }
 
     [Description(MustChangeDescription)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

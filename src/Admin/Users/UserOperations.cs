@@ -6,6 +6,7 @@ using MailCluster.Admin.Names;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.References;
 using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Frontend.Admin;
@@ -16,7 +17,7 @@ namespace MailCluster.Admin.Users;
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,
     SuspensionOperations suspensions, Invitations invitations, NewPasswords hasher, ReferenceOperations references,
-    PasswordRuleOperations rule)
+    PasswordRuleOperations rule, PlanOperations plans)
 {
     public Task<Outcome<Page<UserView>>> ListAsync(
         Caller caller, string domain, PageRequest page, CancellationToken cancellationToken) =>
@@ -46,6 +47,7 @@ internal sealed class UserOperations(
         var password = user is { WithoutPassword: true, Password: null, Hash: null }
             ? null : Read(user.Password, user.Hash);
         if ((NameOperations.Check(user.Name) ?? password?.Refusal
+            ?? await plans.CheckAsync(caller, user.Plan, cancellationToken)
             ?? (user.MustChangePassword ? invitations.RequireConsole() : null)) is { } invalid)
         {
             return invalid;
@@ -75,7 +77,9 @@ internal sealed class UserOperations(
         if (await TryCreateAsync(caller, user, localPart, owned, password?.Value, cancellationToken))
         {
             await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
-            return await FindAsync(caller, user.Address, cancellationToken);
+            return user.Plan is { } plan && caller.IsHost
+                && await plans.AssignAsync(caller, user.Address, plan, CancellationToken.None) is { } unplanned
+                ? unplanned : await FindAsync(caller, user.Address, cancellationToken);
         }
 
         return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
@@ -206,6 +210,7 @@ internal sealed class UserOperations(
         row.AppPasswords.Length)
     {
         Id = IdentityRules.Text(row.PermanentId),
+        Plan = row.Plan,
         FromDirectory = row.DirectoryKey is not null,
         Name = row.DisplayName,
         Contained = row.IsContained,

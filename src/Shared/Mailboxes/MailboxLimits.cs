@@ -8,6 +8,9 @@ public enum LimitLevel
     Tenant,
     Domain,
     Mailbox,
+
+    /// <summary>A tenant's plan ranks just before Tenant, and a user's plan just before Mailbox.</summary>
+    Plan,
 }
 
 /// <summary>

@@ -15,9 +15,14 @@ internal readonly record struct PartyLimit(
     /// </summary>
     public bool IsRetention { get; init; }
 
+    public long? TenantPlan { get; init; }
+
+    public long? UserPlan { get; init; }
+
     public PartyValue OfHost => Parties.Strictest(
         new(Party.Host, LimitLevel.Configuration, Preset ?? MailboxLimits.None),
-        new(Party.Host, LimitLevel.Tenant, Tenant), new(Party.Host, LimitLevel.Domain, Domain),
+        new(Party.Host, LimitLevel.Plan, TenantPlan), new(Party.Host, LimitLevel.Tenant, Tenant),
+        new(Party.Host, LimitLevel.Domain, Domain), new(Party.Host, LimitLevel.Plan, UserPlan),
         new(Party.Host, LimitLevel.Mailbox, Mailbox));
 
     public PartyValue OfTenant => Parties.Strictest(
@@ -83,4 +88,8 @@ internal sealed record PartyLimits(PartyLimit Storage, PartyLimit Warning, Party
         PartyLimit Pick(Func<MailboxLimits, long?> of) =>
             new(of(preset), of(tenant), of(domain), of(mailbox), of(ownDomain), of(ownMailbox));
     }
+
+    /// <summary>Adds the storage quotas of the plans, which hold no warning level or retention time.</summary>
+    public PartyLimits WithPlans(long? ofTenant, long? ofUser) =>
+        this with { Storage = Storage with { TenantPlan = ofTenant, UserPlan = ofUser } };
 }

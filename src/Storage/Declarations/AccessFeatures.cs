@@ -146,7 +146,10 @@ internal static class AccessFeatures
         {
             Conversion = Conversion.Unaffected("they are named with the tenant's switches"),
         },
-        new("switches turned on by the host", OwnRow(OwnerKind.User, Authority.Trusted, Switches("host_switches_on")))
+        new(
+            "switches turned on by the host",
+            OwnRow(OwnerKind.Tenant, Authority.Trusted, Switches("host_switches_on")),
+            OwnRow(OwnerKind.User, Authority.Trusted, Switches("host_switches_on")))
         {
             Conversion = Conversion.Unaffected("they are named with the tenant's switches"),
         },

@@ -74,6 +74,9 @@ internal static class DirectoryFeatures
             Conversion = Conversions.OfMailbox,
             References = [DomainReferences.Limits],
         },
+        new("plan", Plan(OwnerKind.Tenant), Plan(OwnerKind.User)) { Conversion = Conversions.OfMailbox },
+        new("domain limit", OwnRow(OwnerKind.Tenant, Authority.Host, Number("domains_max", 1).OrNull())),
+        new("storage warning", OfTenant("storage_warning").Transient("it only prevents a second warning")),
         new("the tenant's own quota", OwnQuota(OwnerKind.Domain), OwnQuota(OwnerKind.User))
         {
             Conversion = Conversions.OfMailbox,
@@ -144,6 +147,14 @@ internal static class DirectoryFeatures
             References = [DomainReferences.Directory, DomainReferences.DirectoryEntries],
         },
     ];
+
+    /// <summary>A plan can raise limits. It belongs to the host, so another server may lack it.</summary>
+    private static DeclaredTable Plan(OwnerKind owner) => OwnRow(owner, Authority.Trusted, Text("plan").OrNull()) with
+    {
+        FindObstacle = static async (session, row) =>
+            await PlanStore.HoldAsync(session, row.GetValueOrDefault("plan")).ConfigureAwait(false) ? null
+            : $"this server has no plan {row["plan"]}, so its limits do not apply; add the plan and assign it",
+    };
 
     /// <summary>users.csv has the host's quota, which a tenant's import stores as the tenant's.</summary>
     private static DeclaredTable OwnQuota(OwnerKind owner) => OwnRow(

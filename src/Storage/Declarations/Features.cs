@@ -35,6 +35,9 @@ internal static class Features
         "data_key", "wrapped_data_key", "master_key_holder", "console_key", "acme_account", "acme_order",
         "acme_challenge", "source_address", "destination_sending", "password_rule", "junk_model",
 
+        // Plans, and the usage that must outlive its tenant for billing.
+        "service_plan", "plan_sending", "daily_usage",
+
         // These describe remote servers.
         "domain_trouble", "sts_policy", "greylist", "report_count", "report_refusal",
     ];

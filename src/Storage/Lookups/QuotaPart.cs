@@ -6,14 +6,23 @@ namespace MailCluster.Storage.Lookups;
 /// <summary>Reads the limits of the mailboxes and, for a recipient, the usage.</summary>
 internal sealed class QuotaPart(MailboxQuotas quotas) : IAccountPart
 {
+    private const string UsedByTenant =
+        $"SELECT {PlanSql.Octets} FROM tenant t WHERE t.id = $2 AND {PlanSql.TotalOctets} IS NOT NULL";
+
     public Action Join(AccountBatch batch, NameUse use)
     {
-        var version = quotas.Version;
-        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnnnnnnnt", QuotaStore.AccountLevels);
+        var (version, now) = (quotas.Version, quotas.Tenants.Now);
+        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnnnnnnntnn", QuotaStore.AccountLevels);
         var usage = use != NameUse.Delivery ? null
             : batch.ForEachAccount(QuotaStore.UsedOctets, "n", static row => row.NumberOrNull(0));
+        var totals = usage is null ? null : batch.ForEachAccount(UsedByTenant, "n", static row => row.Number(0));
         return () =>
         {
+            foreach (var (account, used) in totals?.Invoke() ?? [])
+            {
+                Array.ForEach(used, octets => quotas.Tenants.Fill(new(account.Tenant), octets, now));
+            }
+
             var all = limits();
             foreach (var (account, levels) in all)
             {

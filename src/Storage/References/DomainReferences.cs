@@ -128,8 +128,9 @@ internal static class DomainReferences
             : ("domain", scan.Domain,
                 (await scan.Session.FindDomainAsync(scan.Change.NewName).ConfigureAwait(false))?.Id.Value ?? 0);
         var own = scan.Change.IsMove ? "0, 0" : "own_storage_octets, own_retention_days";
+        var quota = scan.Change.IsMove ? $"coalesce(storage_octets, {PlanSql.TenantQuota})" : "storage_octets";
         var levels = await scan.Session.ListAsync(
-            $"SELECT storage_octets, CAST(retention_days AS bigint), {own} FROM {table} WHERE id IN ($1, $2)",
+            $"SELECT {quota}, CAST(retention_days AS bigint), {own} FROM {table} t WHERE id IN ($1, $2)",
             static row => (Storage: (row.NumberOrNull(0), row.NumberOrNull(2)),
                 Retention: (row.NumberOrNull(1), row.NumberOrNull(3))), before, after)
             .ConfigureAwait(false);

@@ -11,7 +11,9 @@ internal sealed record CustomerRows(
 /// <summary>Adds a tenant with its first domain and administrator in one commit.</summary>
 internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
 {
-    /// <returns>Null on success. Otherwise the object that exists already, and nothing was written.</returns>
+    public const string MissingPlan = "plan";
+
+    /// <returns>Null on success. Otherwise the object that exists already, or the plan that does not.</returns>
     public Task<(string Kind, string Name)?> AddAsync(CustomerRows customer, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             ScopeOf(customer).Adding(),
@@ -36,6 +38,11 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
     private static async ValueTask<(string Kind, string Name)?> FindTakenAsync(
         ISqlSession session, CustomerRows customer)
     {
+        if (!await PlanStore.HoldAsync(session, customer.Terms.Plan).ConfigureAwait(false))
+        {
+            return (MissingPlan, customer.Terms.Plan!);
+        }
+
         if (await ExistsAsync("tenant", Folded.Tenant(customer.Tenant)).ConfigureAwait(false))
         {
             return ("tenant", customer.Tenant);
@@ -59,6 +66,7 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
     private async ValueTask InsertAsync(ISqlSession session, CustomerRows customer)
     {
         var tenant = new TenantId(await session.InsertTenantAsync(customer.Tenant).ConfigureAwait(false));
+        await PlanStore.AnnouncePoolAsync(session, customer.Terms.Plan).ConfigureAwait(false);
         await TenantStore.SetAsync(session, customer.Tenant, customer.Terms).ConfigureAwait(false);
         if (customer.Domain is { } domain)
         {

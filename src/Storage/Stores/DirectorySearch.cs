@@ -165,10 +165,8 @@ internal sealed class DirectorySearch(ISqlEngine engine)
         var query = new Query();
         var page = Names(query, "tenant", "id", filter, Folded.Tenant(filter.After ?? ""));
         return ListAsync(
-            "SELECT p.name, CAST(p.is_suspended AS bigint), (SELECT count(*) FROM domain d WHERE d.tenant = p.id), "
-            + $"{Total("users", "= -p.id")}, CAST(p.users_max AS bigint), {Total("octets", "= -p.id")}, "
-            + $"p.total_octets, (SELECT {HostLockSql.OfTenant} FROM tenant t WHERE t.id = p.id) "
-            + $"FROM ({page}) p ORDER BY p.folded",
+            $"SELECT t.name, CAST(t.is_suspended AS bigint), {PlanSql.Domains}, {PlanSql.Users}, {PlanSql.UsersMax}, "
+            + $"{PlanSql.Octets}, {PlanSql.TotalOctets}, {HostLockSql.OfTenant} FROM ({page}) t ORDER BY t.folded",
             query,
             static row => new FoundTenant(
                 row.Text(0), row.Number(1) != 0, row.Number(2), row.Number(3), row.NumberOrNull(4), row.Number(5),

@@ -70,6 +70,12 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                     return DirectoryChange.AlreadyExists;
                 }
 
+                if (await session.NumberAsync(PlanSql.DomainsLeft + "t.folded = $1", Folded.Tenant(tenant))
+                    .ConfigureAwait(false) <= 0)
+                {
+                    return DirectoryChange.Conflict;
+                }
+
                 _ = await session.InsertDomainAsync(tenant, domain, time.GetUtcNow()).ConfigureAwait(false);
                 return DirectoryChange.Done;
             },

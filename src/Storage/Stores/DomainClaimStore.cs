@@ -20,10 +20,10 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     /// <summary>The number of domains that a tenant can activate, however low its user limit is.</summary>
     public const int ActiveAllowance = 5;
 
-    /// <summary>Returns a row if the tenant has a user limit and has used up the domains that come with it.</summary>
+    /// <summary>Returns a row if the tenant has only a user limit, and has all domains that come with it.</summary>
     private const string IsFull =
         "SELECT t.id FROM tenant t, (SELECT count(*) AS claimed FROM domain WHERE tenant = $1 AND was_claimed = 1) d "
-        + "WHERE t.id = $1 AND d.claimed >= t.users_max AND d.claimed >= $2";
+        + $"WHERE t.id = $1 AND {PlanSql.DomainsMax} IS NULL AND d.claimed >= {PlanSql.UsersMax} AND d.claimed >= $2";
 
     private const string Rows =
         "SELECT c.tenant, t.name, c.name, c.proof, c.created FROM domain_claim c JOIN tenant t ON t.id = c.tenant WHERE ";
@@ -85,6 +85,12 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
                 if (hosted is not null)
                 {
                     return DirectoryChange.AlreadyExists;
+                }
+
+                if (await session.NumberAsync(PlanSql.DomainsLeft + "t.id = $1", claim.Tenant.Value)
+                    .ConfigureAwait(false) <= 0)
+                {
+                    return DirectoryChange.Conflict;
                 }
 
                 if (!byHost && await session.NumberAsync(IsFull, claim.Tenant.Value, (long)ActiveAllowance)

@@ -75,6 +75,9 @@ internal sealed class ImportPlan
     /// <summary>How many more users each tenant may have, by its case-folded name.</summary>
     public Dictionary<string, long> UsersLeft { get; } = [];
 
+    /// <summary>How many more domains each tenant may have that gets new ones.</summary>
+    public Dictionary<string, long> DomainsLeft { get; } = [];
+
     public string TenantOf(PlannedDomain domain) => _import.Owners?.GetValueOrDefault(Key(domain.Name)) ?? Tenant;
 
     public static string OtherForm(string domain) => DomainName.OtherForm(Folded.Domain(domain)) ?? domain;
@@ -105,6 +108,13 @@ internal sealed class ImportPlan
         JudgeAliases(JudgeUsers());
         foreach (var tenant in _domains.Values.GroupBy(domain => Folded.Tenant(TenantOf(domain))))
         {
+            if (tenant.Where(static domain => domain.Record is null)
+                .Skip((int)DomainsLeft.GetValueOrDefault(tenant.Key, int.MaxValue)).FirstOrDefault() is { } extra)
+            {
+                _faults.Add(new ImportFault(
+                    extra.Line, $"{extra.Name} would exceed the domain limit of the tenant {TenantOf(extra)}"));
+            }
+
             var left = Math.Max(UsersLeft.GetValueOrDefault(tenant.Key, long.MaxValue), 0);
             var added = tenant.SelectMany(domain => domain.NewUsers)
                 .Where(user => Folded.LocalPart(user.LocalPart) != Postmaster).OrderBy(user => user.Line).ToArray();

@@ -19,17 +19,18 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     private const string DomainColumns = "d.storage_octets, d.warning_percent, d.retention_days";
     private const string AccountColumns = "a.storage_octets, a.warning_percent, a.retention_days";
 
-    private const string FindTenant = $"SELECT t.name, {TenantColumns} FROM tenant t WHERE t.folded = $1";
+    private const string FindTenant =
+        $"SELECT t.name, {TenantColumns}, {PlanSql.TenantQuota} FROM tenant t WHERE t.folded = $1";
 
     private const string FindDomain =
-        $"SELECT d.name, {TenantColumns}, {DomainColumns}, d.own_storage_octets, d.own_retention_days "
-        + "FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.folded = $1";
+        $"SELECT d.name, {TenantColumns}, {DomainColumns}, d.own_storage_octets, d.own_retention_days, "
+        + $"{PlanSql.TenantQuota} FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.folded = $1";
 
     private const string FindAccount =
         $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
-        + "t.id, t.total_octets, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
+        + $"t.id, {PlanSql.TotalOctets}, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
         + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days, "
-        + "coalesce(a.language, t.language) "
+        + $"coalesce(a.language, t.language), {PlanSql.TenantQuota}, {PlanSql.UserQuota} "
         + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
 
     public const string SetLimits = "storage_octets = $2, warning_percent = $3, retention_days = $4";
@@ -122,10 +123,17 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     };
 
     private static LimitLevels TenantLevels(ISqlRow row) =>
-        new(row.Text(0), Limits(row, 1), MailboxLimits.Inherited, MailboxLimits.Inherited, null);
+        new(row.Text(0), Limits(row, 1), MailboxLimits.Inherited, MailboxLimits.Inherited, null)
+        {
+            TenantPlan = row.NumberOrNull(4),
+        };
 
     private static LimitLevels DomainLevels(ISqlRow row) =>
-        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null) { OwnDomain = Own(row, 7) };
+        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null)
+        {
+            OwnDomain = Own(row, 7),
+            TenantPlan = row.NumberOrNull(9),
+        };
 
     public static LimitLevels AccountLevels(ISqlRow row) => new(
         row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
@@ -135,6 +143,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         OwnDomain = Own(row, 14),
         OwnMailbox = Own(row, 16),
         Language = row.TextOrNull(18),
+        TenantPlan = row.NumberOrNull(19),
+        UserPlan = row.NumberOrNull(20),
     };
 
     private static MailboxLimits Own(ISqlRow row, int first) =>

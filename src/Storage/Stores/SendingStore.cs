@@ -28,6 +28,13 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
         SendingLevel.Destination => ("destination_sending", "destination"),
         _ => ("tenant_sending", "tenant"),
     };
+
+    /// <summary>Selects the names and values, with those of a tenant's or user's plan.</summary>
+    /// <param name="id">The expression for the owner's key.</param>
+    public string ValuesSql(string id) => $"SELECT name, value FROM {Location.Table} WHERE {Location.Column} = {id}"
+        + (Level is not (SendingLevel.Tenant or SendingLevel.User) ? ""
+            : $" UNION ALL SELECT '{SendingSetting.PlanPrefix}' || name, value FROM plan_sending "
+                + $"WHERE plan = (SELECT h.plan FROM {Location.Column} h WHERE h.id = {id})");
 }
 
 /// <summary>Stores sending settings and send-as grants. All nodes are notified of a change.</summary>
@@ -44,7 +51,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     private const string TenantsWithPool =
         $"SELECT tenant FROM tenant_sending WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL "
         + "SELECT coalesce((SELECT tenant FROM domain d WHERE d.id = s.domain), 0) FROM domain_setting s "
-        + $"WHERE {NamesPool} AND name = 'pool' AND value <> $1";
+        + $"WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL SELECT id FROM tenant "
+        + "WHERE plan IS NOT NULL AND plan IN (SELECT plan FROM plan_sending WHERE name = 'pool' AND value <> $1)";
 
     public static readonly ChangeNotice Notice = new(null, Limits: true);
 
@@ -133,8 +141,10 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         var ofHost = new SqlLookup<(string, string)>(
             "SELECT name, value FROM tenant_sending WHERE tenant = 0", static row => (row.Text(0), row.Text(1)));
         var isSet = new SqlLookup<(bool ByTenant, bool ByUser)>(
-            "SELECT (SELECT max(tenant) FROM tenant_sending), (SELECT max(account) FROM account_sending)",
-            static row => (row.NumberOrNull(0) > 0, !row.IsNull(1)));
+            "SELECT (SELECT max(tenant) FROM tenant_sending), (SELECT max(account) FROM account_sending), "
+            + "(SELECT max(plan) FROM plan_sending), (SELECT max(plan) FROM account WHERE plan IS NOT NULL)",
+            static row => (
+                row.NumberOrNull(0) > 0 || !row.IsNull(2), !row.IsNull(1) || !(row.IsNull(2) || row.IsNull(3))));
         await session.LookUpAsync(ofDestinations, ofHost, isSet).ConfigureAwait(false);
         return new SendingRules
         {
@@ -167,9 +177,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     }
 
     private static async ValueTask<Dictionary<string, string>> ReadAsync(ISqlSession session, SendingOwner of) =>
-        (await session.ListAsync(
-            $"SELECT name, value FROM {of.Location.Table} WHERE {of.Location.Column} = $1",
-            static row => (row.Text(0), row.Text(1)), of.Key).ConfigureAwait(false)).ToDictionary();
+        (await session.ListAsync(of.ValuesSql("$1"), static row => (row.Text(0), row.Text(1)), of.Key)
+            .ConfigureAwait(false)).ToDictionary();
 
     private static Dictionary<T, Dictionary<string, string>> ByOwner<T>(
         ImmutableArray<(T Owner, string Name, string Value)> rows)

@@ -20,13 +20,16 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     private const string OfDomains =
         $"FROM domain_setting s JOIN domain d ON d.id = s.domain WHERE s.{SendingStore.NamesPool} AND s.value = $1";
 
-    private const string CountAssignments = $"SELECT (SELECT count(*) {OfTenants}) + (SELECT count(*) {OfDomains})";
+    private const string OfPlans = $"FROM plan_sending s WHERE s.{SendingStore.NamesPool} AND s.value = $1";
+
+    private const string CountAssignments =
+        $"SELECT (SELECT count(*) {OfTenants}) + (SELECT count(*) {OfDomains}) + (SELECT count(*) {OfPlans})";
 
     private const string ListAssignments =
         "SELECT coalesce((SELECT 'tenant ' || name FROM tenant WHERE id = t.tenant), 'the host'), t.name "
         + $"FROM (SELECT s.tenant, s.name {OfTenants} ORDER BY s.tenant LIMIT $2) t UNION ALL "
         + $"SELECT * FROM (SELECT 'domain ' || d.name, s.name {OfDomains} ORDER BY s.domain LIMIT $2) d "
-        + "ORDER BY 1, 2 DESC LIMIT $2";
+        + $"UNION ALL SELECT 'plan ' || s.plan, s.name {OfPlans} ORDER BY 1, 2 DESC LIMIT $2";
 
     public static async ValueTask<ImmutableArray<SourcePool>> ReadAllAsync(ISqlSession session)
     {

@@ -7,17 +7,31 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal static class SwitchSql
 {
+    /// <summary>For the plan of the tenant "t".</summary>
+    public const string OfPlan = $"coalesce((SELECT sp.switches_off {PlanSql.OfTenant}), 0)";
+
     /// <summary>For the defaults of the tenant "t".</summary>
-    public const string OfTenant = "(t.switches_off | t.host_switches_off)";
+    public const string OfTenant = $"(t.switches_off | t.host_switches_off | {Planned})";
+
+    /// <summary>
+    /// The host's default for the account "a" of the tenant "t". The user's plan overrides the tenant's plan, but does
+    /// not turn on what the host has turned off for the tenant.
+    /// </summary>
+    public const string HostDefault = $"(t.host_switches_off | {UserPlanned}a.plan), {Planned}))";
 
     /// <summary>For the account "a" of the tenant "t".</summary>
     public const string OfAccount = "(a.switches_off | (t.switches_off & (~a.switches_on)) "
-        + "| a.host_switches_off | (t.host_switches_off & (~a.host_switches_on)))";
+        + $"| a.host_switches_off | ({HostDefault} & (~a.host_switches_on)))";
 
     /// <summary>For the account "o", which may be removed.</summary>
     public const string OfOwner = "(o.switches_off | o.host_switches_off | coalesce((SELECT "
-        + "(v.switches_off & (~o.switches_on)) | (v.host_switches_off & (~o.host_switches_on)) "
-        + "FROM tenant v WHERE v.id = abs(o.tenant)), 0))";
+        + $"(t.switches_off & (~o.switches_on)) | ((t.host_switches_off | {UserPlanned}o.plan), {Planned})) "
+        + "& (~o.host_switches_on)) FROM tenant t WHERE t.id = abs(o.tenant)), 0))";
+
+    private const string Planned = $"({OfPlan} & (~t.host_switches_on))";
+
+    private const string UserPlanned =
+        $"coalesce((SELECT up.switches_off | ({Planned} & (~up.switches_on)) FROM service_plan up WHERE up.name = ";
 
     public static string Of(string alias) => OfOwner.Replace("o.", $"{alias}.", StringComparison.Ordinal);
 }

@@ -29,8 +29,9 @@ internal sealed class SwitchStore(ISqlEngine engine)
                 var (host, own) = change(old);
                 return user is null
                     ? await session.ChangeRowAsync(
-                        "UPDATE tenant SET switches_off = $2, host_switches_off = $3 WHERE id = $1", tenant.Value,
-                        (long)own.Off, (long)host.Off).ConfigureAwait(false)
+                        "UPDATE tenant SET switches_off = $2, host_switches_off = $3, host_switches_on = $4 "
+                        + "WHERE id = $1", tenant.Value, (long)own.Off, (long)host.Off, (long)host.On)
+                        .ConfigureAwait(false)
                     : await session.ChangeRowAsync(
                         "UPDATE account SET switches_off = $2, switches_on = $3, host_switches_off = $4, "
                         + "host_switches_on = $5 WHERE id = $1", user.Id.Value, (long)own.Off, (long)own.On,
@@ -41,9 +42,10 @@ internal sealed class SwitchStore(ISqlEngine engine)
     private static ValueTask<PartySwitches?> ReadAsync(ISqlSession session, TenantId tenant, AccountRecord? user) =>
         user is null
             ? session.FindAsync(
-                "SELECT 0, host_switches_off, 0, 0, switches_off, 0 FROM tenant WHERE id = $1", Read, tenant.Value)
+                $"SELECT host_switches_on, host_switches_off, {SwitchSql.OfPlan}, 0, switches_off, 0 "
+                + "FROM tenant t WHERE id = $1", Read, tenant.Value)
             : session.FindAsync(
-                "SELECT a.host_switches_on, a.host_switches_off, t.host_switches_off, "
+                $"SELECT a.host_switches_on, a.host_switches_off, {SwitchSql.HostDefault}, "
                 + "a.switches_on, a.switches_off, t.switches_off FROM account a JOIN tenant t ON t.id = a.tenant "
                 + "WHERE a.id = $1 AND t.id = $2", Read, user.Id.Value, tenant.Value);
 

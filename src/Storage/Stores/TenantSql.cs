@@ -10,7 +10,8 @@ internal static class TenantSql
     public const string Set =
         "UPDATE tenant SET is_suspended = CAST($1 AS integer), total_octets = nullif(CAST($2 AS bigint), -1), "
         + "users_max = CAST(nullif(CAST($3 AS bigint), -1) AS integer), dmarc = CAST($4 AS integer), "
-        + "search_index = CAST($5 AS integer) WHERE folded = $6";
+        + "search_index = CAST($5 AS integer), plan = nullif($7, ''), "
+        + "domains_max = CAST(nullif(CAST($8 AS bigint), -1) AS integer) WHERE folded = $6";
 
     public const string Dmarc = "SELECT CAST(dmarc AS bigint) FROM tenant WHERE id = $1";
 
@@ -30,9 +31,7 @@ internal static class TenantSql
 
     /// <summary>Selects how many more users a tenant may have, or the largest bigint if it has no limit.</summary>
     public const string UsersLeft =
-        "SELECT CASE WHEN t.users_max IS NULL THEN 9223372036854775807 ELSE t.users_max - "
-        + "(SELECT CAST(coalesce(sum(users), 0) AS bigint) FROM usage_total WHERE month = 0 AND scope = -t.id) END "
-        + "FROM tenant t WHERE t.id = $1";
+        $"SELECT coalesce({PlanSql.UsersMax} - {PlanSql.Users}, 9223372036854775807) FROM tenant t WHERE t.id = $1";
 
     /// <summary>Like UsersLeft, but by the tenant's case-folded name. Returns no row for an unknown tenant.</summary>
     public static readonly string UsersLeftOfName =
@@ -42,7 +41,8 @@ internal static class TenantSql
         "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), coalesce(t.total_octets, -1), "
         + "CAST(coalesce(t.users_max, -1) AS bigint), CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
         + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id), t.requires_second_factor, "
-        + $"coalesce(t.permanent_id, t.id), {HostLockSql.OfTenant} FROM tenant t ";
+        + $"coalesce(t.permanent_id, t.id), {HostLockSql.OfTenant}, t.plan, t.domains_max, "
+        + $"{PlanSql.TotalOctets}, {PlanSql.UsersMax}, {PlanSql.DomainsMax} FROM tenant t ";
 
     // Each usage query takes the month ($1), a limit ($2) and the last name of the previous page ($3).
     public static readonly string UsageOfTenants =

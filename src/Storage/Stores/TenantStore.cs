@@ -54,6 +54,12 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.AlreadyExists;
                 }
 
+                if (!await PlanStore.HoldAsync(session, terms.Plan).ConfigureAwait(false))
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                await PlanStore.AnnouncePoolAsync(session, terms.Plan).ConfigureAwait(false);
                 _ = await session.InsertTenantAsync(name).ConfigureAwait(false);
                 await SetAsync(session, name, terms).ConfigureAwait(false);
                 return DirectoryChange.Done;
@@ -71,13 +77,15 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                     return DirectoryChange.NotFound;
                 }
 
-                if (found.Lock == HostLock.Terminated)
+                var terms = change(found.Terms);
+                if (found.Lock == HostLock.Terminated
+                    || !await PlanStore.HoldAsync(session, terms.Plan).ConfigureAwait(false))
                 {
                     return DirectoryChange.Conflict;
                 }
 
                 // A repeated request must not cause a second event.
-                if (change(found.Terms) is var terms && terms != found.Terms)
+                if (terms != found.Terms)
                 {
                     await SetAsync(session, name, terms).ConfigureAwait(false);
                     DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
@@ -157,7 +165,8 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     internal static async ValueTask SetAsync(ISqlSession session, string name, TenantTerms terms) =>
         _ = await session.RunAsync(
             TenantSql.Set, terms.IsSuspended ? 1L : 0L, terms.TotalOctets ?? -1, (long)(terms.UsersMax ?? -1),
-            (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name)).ConfigureAwait(false);
+            (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name), terms.Plan ?? "",
+            (long)(terms.DomainsMax ?? -1)).ConfigureAwait(false);
 
     private static TenantState State(ISqlRow row) => new(
         new TenantId(row.Number(0)),
@@ -167,10 +176,15 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             row.Number(3) is >= 0 and var octets ? octets : null,
             row.Number(4) is >= 0 and var users ? (int)users : null,
             (DmarcAction)row.Number(5),
-            row.Number(6) != 0),
+            row.Number(6) != 0)
+        {
+            Plan = row.TextOrNull(11),
+            DomainsMax = (int?)row.NumberOrNull(12),
+        },
         row.Number(7))
     {
         Lock = (HostLock)row.Number(10),
+        Limits = PlanStore.LimitsOf(row, 13),
         RequiresSecondFactor = row.Number(8) != 0,
         PermanentId = row.Number(9),
     };

@@ -68,6 +68,13 @@ internal static class UserImport
                 .ConfigureAwait(false) ?? long.MaxValue;
         }
 
+        foreach (var tenant in plan.Domains.Where(static domain => domain.Record is null)
+            .Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
+        {
+            plan.DomainsLeft[tenant] = await session.NumberAsync(PlanSql.DomainsLeft + "t.folded = $1", tenant)
+                .ConfigureAwait(false) ?? int.MaxValue;
+        }
+
         if (import.Export is { } export && plan.Domains.Count > 0)
         {
             var owner = await session.NumberAsync(

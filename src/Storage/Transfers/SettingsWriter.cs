@@ -302,7 +302,9 @@ internal sealed class SettingsWriter(ISqlSession session, SettingsOwner owner, W
     private async ValueTask<List<DeclaredColumn>> AdmitAsync(CopiedTable copied, SavedRow row, DeclaredColumn[] missing)
     {
         if (Array.Exists(missing, static column => !column.IsCounter)
-            && (FindProblem(copied, row) ?? await FindObstacleAsync(copied, row).ConfigureAwait(false)) is { } problem)
+            && (FindProblem(copied, row)
+                ?? (copied.Table.FindObstacle is { } find ? await find(session, row).ConfigureAwait(false) : null)
+                ?? await FindObstacleAsync(copied, row).ConfigureAwait(false)) is { } problem)
         {
             Note(copied.Feature, problem);
             return [];

@@ -37,7 +37,8 @@ internal static class Navigation
     [
         new("Manage", "Overview", "home", "/overview", ReadsHost),
         new("Manage", "Overview", "home", "/tenant", caller => ReadsTenant(caller) && !ReadsHost(caller)),
-        new("Manage", "Tenants", "building", "/tenants", ReadsHost, "/tenant"),
+        new("Manage", "Tenants", "building", ReadsHost,
+            [new("Tenants", "/tenants") { Below = "/tenant" }, new("Plans", "/plans") { Below = "/plan" }]),
         new("Manage", "Domains", "globe", ReadsTenant,
         [
             new("Domains", "/domains") { Below = "/domain" },
@@ -52,7 +53,7 @@ internal static class Navigation
             new("Groups", "/groups") { Below = "/group" },
         ]),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
-        new("Manage", "Usage", "chart", "/usage", ReadsTenant),
+        new("Manage", "Usage", "chart", ReadsTenant, [new("By month", "/usage"), new("By day", "/usage/days")]),
 
         new("Mail", "Message trace", "search", ReadsTenant,
             [new("Messages", "/trace"), new("Events and logins", "/trace/events"), new("Complaints", "/complaints")]),
@@ -131,6 +132,7 @@ internal static class Navigation
         new("Manage",
         [
             new("Removed mail", "/removed"),
+            new("Plan", "/plan", Permission.ChangeHost),
             new("Export", "/export", Permission.ChangeMailbox),
             new("Rename", "/rename", Permission.ChangeTenant),
         ]),

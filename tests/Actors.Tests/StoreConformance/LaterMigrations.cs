@@ -7,6 +7,7 @@ internal static class LaterMigrations
         UndoLanguage +
         UndoParties +
         UndoHostLocks +
+        UndoPlans +
         UndoProviderOptions +
         UndoImportOwners +
         UndoIdentities +
@@ -89,6 +90,12 @@ internal static class LaterMigrations
 
     /// <summary>The other tables with this column are dropped.</summary>
     private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; DROP TABLE import_ledger; ";
+
+    private const string UndoPlans =
+        "DROP TABLE service_plan; DROP TABLE plan_sending; DROP TABLE storage_warning; DROP TABLE daily_usage; "
+        + "DROP INDEX tenant_plan; DROP INDEX tenant_limited; DROP INDEX account_plan; DROP INDEX account_tenant_plan; "
+        + "ALTER TABLE account DROP COLUMN plan; ALTER TABLE tenant DROP COLUMN plan; "
+        + "ALTER TABLE tenant DROP COLUMN domains_max; ALTER TABLE tenant DROP COLUMN host_switches_on; ";
 
     private const string UndoImportOwners = "DROP INDEX import_mark_owner; ";
 

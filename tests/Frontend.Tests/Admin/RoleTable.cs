@@ -227,6 +227,7 @@ internal static class RoleTable
         .. s_users,
         .. OnboardingRoles.Rows,
         .. LifecycleRoles.Rows,
+        .. PlanRoles.Rows,
         .. SwitchRoles.Rows,
         .. Collections.HomeRoles.Rows,
         .. MailboxRoles.Rows,

@@ -43,7 +43,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     {
         var (from, to) = isFromPostgres ? (New, Old) : (Old, New);
         TenantMove move = null!;
-        await FullTenant.AddPoolAsync(to);
+        await FullTenant.AddHostObjectsAsync(to);
         var (d, phone) = await FullTenant.AddAsync(
             from, async name => move = await new TenantMove(from, to, name).BeginAsync());
         Has($"missing user ann@{d}", await move.CompareAsync());
@@ -66,7 +66,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     {
         var (from, to) = isFromPostgres ? (New, Old) : (Old, New);
         var (d, key) = ((await FullTenant.AddAsync(from)).Name, from.NewPath());
-        await FullTenant.AddPoolAsync(to);
+        await FullTenant.AddHostObjectsAsync(to);
         await File.WriteAllTextAsync(key, Changed, Cancelled);
         var move = await new TenantMove(from, to, d).BeginAsync(" --trust", "--passphrase-file", key);
         await RemoveSettingsAsync(from, d);

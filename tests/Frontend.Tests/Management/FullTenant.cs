@@ -76,7 +76,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         await File.WriteAllTextAsync($"{files}/own.sieve", $"redirect \"bob@{d}\";\r\n", Cancelled);
         await File.WriteAllTextAsync($"{files}/all.sieve", "keep;\r\n", Cancelled);
         await File.WriteAllTextAsync($"{files}/lunch.ics", Event, Cancelled);
-        await AddPoolAsync(node);
+        await AddHostObjectsAsync(node);
         foreach (var line in Commands(d, files))
         {
             await node.OkAsync(line);
@@ -101,7 +101,13 @@ internal sealed record FullTenant(string Name, string AppPassword)
         return new(d, phone.Value!.Password);
     }
 
-    public static Task AddPoolAsync(ManagedNode node) => node.OkAsync($"pool set {Pool} 127.0.0.77=out.example.test");
+    /// <summary>Adds the pool and the plans, which belong to the host.</summary>
+    public static async Task AddHostObjectsAsync(ManagedNode node)
+    {
+        await node.OkAsync($"pool set {Pool} 127.0.0.77=out.example.test");
+        await node.OkAsync("plan set full --off dav");
+        await node.OkAsync("plan set full-user --mailbox-storage 6G");
+    }
 
     /// <summary>Returns a sorted line for each row: "owner table column=value ...". Secrets are decrypted.</summary>
     public static async Task<string[]> DescribeAsync(ManagedNode node, string tenant)
@@ -143,6 +149,9 @@ internal sealed record FullTenant(string Name, string AppPassword)
     private static string[] Commands(string d, string files) =>
     [
         $"tenant set {d} --max-users 9 --total-storage 50G --dmarc refuse",
+        $"tenant set {d} --plan full --max-domains 9",
+        $"tenant switches {d} --dav on",
+        $"user plan ann@{d} full-user",
         $"tenant trace-subjects {d} on",
         $"tenant expiry {d} --trash 30d",
         $"tenant archive {d} bob@{d}",

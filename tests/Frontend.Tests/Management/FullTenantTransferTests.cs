@@ -43,7 +43,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
         var (d, phone) = await FullTenant.AddAsync(from);
         var (path, key) = (from.NewPath(), from.NewPath());
         await File.WriteAllTextAsync(key, Passphrase + "\n", Cancelled);
-        await FullTenant.AddPoolAsync(to);
+        await FullTenant.AddHostObjectsAsync(to);
         var before = await FullTenant.DescribeAsync(from, d);
 
         Has("Would export 4 mailboxes with 1 messages", await from.OkAsync($"export tenant {d} --dry-run", path));

@@ -2,7 +2,7 @@ namespace MailCluster.Frontend.Tests.Management;
 
 /// <summary>
 /// The rules of docs/access.md for one tenant with one domain, without any code of the product. A place is "tenant",
-/// "domain" or a user. A switch is 1 for on and 0 for off.
+/// "domain" or a user. A switch is 1 for on and 0 for off. A plan is a place of the party "plan".
 /// </summary>
 internal sealed class PartyOracle
 {
@@ -11,6 +11,9 @@ internal sealed class PartyOracle
     private readonly Dictionary<(string Who, string Place, string What), long?> _values = [];
     private readonly HashSet<(string Who, string User)> _suspensions = [];
 
+    /// <summary>The plan of the tenant and of each user.</summary>
+    public Dictionary<string, string> Plans { get; } = [];
+
     public long? this[string who, string place, string what]
     {
         get => _values.GetValueOrDefault((who, place, what));
@@ -18,6 +21,7 @@ internal sealed class PartyOracle
     }
 
     public long Of(string who, string place, string what) => this[who, place, what]
+        ?? (who != "host" ? null : this["host", "tenant", what] == 0 ? 0 : Planned(place, what))
         ?? (place == "tenant" || (what == "retention" && place != "domain" && this["host", place, what] is not null)
             ? Unlimited : Of(who, place == "domain" ? "tenant" : "domain", what));
 
@@ -29,6 +33,7 @@ internal sealed class PartyOracle
     public void Forget(string user)
     {
         _suspensions.RemoveWhere(one => one.User == user);
+        Plans.Remove(user);
         _values.Keys.Where(key => key.Place == user).ToList().ForEach(key => _values.Remove(key));
     }
 
@@ -76,10 +81,13 @@ internal sealed class PartyOracle
             return;
         }
 
-        this[who, place, what] = place == "tenant" && value == 1 ? null : value;
+        var plain = place == "tenant" && value == 1 ? null : value;
+        this[who, place, what] = who == "host" && Planned(place, what) == 0 ? value : plain;
         if (who == "host" && (value == 1 ? InForce(place, what) == 0 : value is null && !isForm))
         {
-            this["tenant", place, what] = this[who, place, what];
+            this["tenant", place, what] = plain;
         }
     }
+
+    private long? Planned(string place, string what) => this["plan", Plans.GetValueOrDefault(place, "none"), what];
 }

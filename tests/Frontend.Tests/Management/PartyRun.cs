@@ -21,6 +21,8 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
+    private string[] Plans => [$"a.{d}", $"b.{d}"];
+
     public async Task PlayAsync(int steps)
     {
         var directory = new DirectoryRequest
@@ -29,10 +31,11 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         };
         Assert.Null((await node.Service<DirectoryOperations>().SetAsync(Caller.Host, d, directory, Cancelled)).Refusal);
         await SyncAsync(isDisabled: false);
+        await Task.WhenAll(Plans.Select(plan => node.OkAsync($"plan set {plan}")));
         for (var step = 0; step < steps; step++)
         {
             var (by, user) = (Pick(host, tenant), Pick(s_users));
-            await (_random.Next(40) switch
+            await (_random.Next(50) switch
             {
                 < 15 => LimitAsync(by, Pick("tenant", "domain", "domain", user, user, user)),
                 < 23 => SwitchAsync(by, Pick("tenant", user, user)),
@@ -40,7 +43,9 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
                 < 35 => ScimAsync(user, Pick(true, false, false)),
                 < 38 => SyncAsync(Pick(true, false)),
                 38 => ImportAsync(by),
-                _ => RestoreAsync(by),
+                39 => RestoreAsync(by),
+                < 44 => ChangePlanAsync(Pick(host, by), Pick(Plans)),
+                _ => AssignAsync(Pick(host, by), Pick("tenant", user), Pick(["none", .. Plans])),
             });
             await CheckAsync();
         }
@@ -111,6 +116,7 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         var (what, route) = (Pick("storage", "retention"), Pick("PATCH", "PATCH", "PUT", "command", "form"));
         var value = Pick<long?>(null, 1000, 2000, 3000, PartyOracle.Unlimited);
         var text = value is null ? "inherit" : value == PartyOracle.Unlimited ? "none" : $"{value}";
+        var unit = what == "storage" && value < PartyOracle.Unlimited ? "+bytes" : "";
         var (path, name, page) = place switch
         {
             "tenant" => ($"tenants/{d}", $"--tenant {d}", $"tenant/limits?tenant={d}"),
@@ -121,7 +127,7 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         var isDone = await (route switch
         {
             "command" => by.RunAsync($"quota set {name} --{what} {text}"),
-            "form" => by.PostAsync($"{page}&do=limits", $"shorten=on&{what}={(value is null ? "" : text)}"),
+            "form" => by.PostAsync($"{page}&do=limits", $"shorten=on&{what}={(value is null ? "" : text)}{unit}"),
             _ => by.SendAsync(
                 route, $"quotas/{path}", route == "PUT" && value is null ? "{}" : $"{{'{what}':'{text}'}}"),
         });
@@ -145,6 +151,49 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
             "form" => by.PostAsync($"{kind}/switches?{key}={name}&do=save", $"{what}={text}"),
             _ => by.SendAsync(route, $"{kind}s/{name}/switches", $"{{'{text}':['{what}']}}"),
         }));
+    }
+
+    private async Task ChangePlanAsync(PartyClient by, string plan)
+    {
+        var (storage, route) = (Pick<long?>(null, 1024, 2048, PartyOracle.Unlimited), Pick("PUT", "command", "form"));
+        var size = storage is null ? "inherit" : storage == PartyOracle.Unlimited ? "none" : $"{storage / 1024}K";
+        var (off, on) = Pick(("pop3", "sending"), ("sending", "pop3"), ("pop3", "dav"), ("sending", "dav"));
+        _log.Add($"{by.Who} by {route}: plan {plan} has {size}, {off} off, {on} on");
+        var isDone = await (route switch
+        {
+            "command" => by.RunAsync($"plan set {plan} --mailbox-storage {size} --off {off} --on {on}"),
+            "form" => by.PostAsync($"plan?name={plan}&do=save", $"mailbox={size}&{off}=off&{on}=on"),
+            _ => by.SendAsync(route, $"plans/{plan}", $"{{'mailboxStorage':'{size}','off':['{off}'],'on':['{on}']}}"),
+        });
+        Expect(by == host, isDone, "success");
+        if (isDone)
+        {
+            _oracle["plan", plan, "storage"] = storage;
+            foreach (var (name, _) in s_switches)
+            {
+                _oracle["plan", plan, name] = name == off ? 0 : name == on ? 1 : null;
+            }
+        }
+    }
+
+    private async Task AssignAsync(PartyClient by, string place, string plan)
+    {
+        var (route, body) = (Pick("PUT", "PATCH", "command", "form"), $"{{'plan':'{plan}'}}");
+        _log.Add($"{by.Who} by {route}: plan of {place} = {plan}");
+        var isDone = await ((place, route) switch
+        {
+            ("tenant", "command") => by.RunAsync($"tenant set {d} --plan {plan}"),
+            ("tenant", "form") => by.PostAsync($"tenant/limits?tenant={d}&do=save", $"plan={plan}&dmarc=junk&index=on"),
+            ("tenant", _) => by.SendAsync(route, $"tenants/{d}", body),
+            (_, "command") => by.RunAsync($"user plan {place}@{d} {plan}"),
+            (_, "form") => by.PostAsync($"user/plan?address={place}@{d}&do=save", $"plan={plan}"),
+            _ => by.SendAsync("PUT", $"users/{place}@{d}/plan", body),
+        });
+        Expect(by == host, isDone, "success");
+        if (isDone)
+        {
+            _oracle.Plans[place] = plan;
+        }
     }
 
     private async Task SuspendAsync(PartyClient by, string user, bool isSuspended)

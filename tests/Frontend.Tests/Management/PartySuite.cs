@@ -35,7 +35,7 @@ public abstract class PartySuite(SignOnNode node, int seed)
         await tenant.LogInAsync($"it@{d}");
         var run = new PartyRun(node, d, host, tenant, TestSeed.Get(seed));
 
-        await run.PlayAsync(steps: 300);
+        await run.PlayAsync(steps: 375);
 
         await RunAsync(
             $"admin remove root-{d}", $"export tenant {d} {path}", $"domain remove {d} --with-users",

@@ -201,7 +201,7 @@ public sealed partial class CountedNode : IAsyncLifetime
     /// <summary>Matches membership, scans of the queues, bookkeeping, and reads that follow a new user.</summary>
     [GeneratedRegex(
         @"^$|^LISTEN|pg_is_in_recovery|pg_stat_activity|^WITH RECURSIVE queue|next_attempt \+ 0"
-        + "|foreign_hash IS NOT NULL|FROM login_provider$"
+        + "|foreign_hash IS NOT NULL|FROM login_provider$|INTO daily_usage"
         + @"|(FROM|INTO|UPDATE) (node|shard|history|counter|activity|recent_login|last_login)\b|INTO message_cache")]
     private static partial Regex Background();
 }

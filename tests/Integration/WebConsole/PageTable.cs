@@ -43,6 +43,7 @@ internal static partial class PageTable
         .. DkimPages,
         .. PolicyPages,
         .. SendingPages,
+        .. PlanPages,
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,

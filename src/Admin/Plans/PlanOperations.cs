@@ -1,0 +1,151 @@
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Pools;
+using MailCluster.Admin.Provisioning;
+using MailCluster.Frontend.Admin;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Plans;
+
+/// <summary>Manages plans, the named sets of the host's values that tenants and users refer to.</summary>
+internal sealed class PlanOperations(
+    CallerDirectory lookup, PlanStore store, PlanWarnings warnings, ClusterUpgrade upgrade)
+{
+    /// <summary>It is not a 404, which a client would take for a missing tenant or user.</summary>
+    public static Refusal Unknown(string? plan) => Refusal.Invalid("The plan", $"There is no plan {plan}.");
+
+    public async Task<Outcome<Page<PlanView>>> ListAsync(Caller caller, PageRequest page, CancellationToken cancel) =>
+        (caller.Require(Permission.ReadHost) ?? page.Fault) is { } refusal ? refusal
+        : page.Of(await store.ListAsync(page.After ?? "", page.RowsToRead, cancel), PlanText.View, plan => plan.Name);
+
+    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancel) =>
+        caller.Require(Permission.ReadHost) is { } denied ? denied : (await store.ListNamesAsync(cancel)).ToArray();
+
+    public async Task<Outcome<PlanView>> FindAsync(Caller caller, string name, CancellationToken cancel) =>
+        caller.Require(Permission.ReadHost) is { } denied ? denied
+        : await FindAsync(name, isCounted: true, cancel) is { } plan ? PlanText.View(plan)
+        : Refusal.NotFound("plan", name);
+
+    /// <summary>Adds a plan, or replaces all its values. A repeat changes nothing.</summary>
+    public Task<Outcome<Provisioned<PlanView>>> ReplaceAsync(
+        Caller caller, string name, PlanDefinition asked, CancellationToken cancel) =>
+        SetAsync(caller, name, asked, isWhole: true, cancel);
+
+    /// <summary>Changes the values that the request names.</summary>
+    public async Task<Refusal?> ChangeAsync(
+        Caller caller, string name, PlanDefinition asked, CancellationToken cancel) =>
+        (await SetAsync(caller, name, asked, isWhole: false, cancel)).Refusal;
+
+    public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancel)
+    {
+        var found = caller.Require(Permission.ChangeHost) ?? await FindAsync(caller, name, cancel);
+        if (found.Value is not { } plan)
+        {
+            return found.Refusal;
+        }
+
+        using var audit = caller.Audit("plan.remove", null, plan.Name);
+        Record(audit, plan, null);
+        var change = await store.RemoveAsync(plan.Name, cancel);
+        return change != DirectoryChange.Conflict ? Refusal.From(change, "plan", name) : Refusal.InUse(
+            "The plan is in use",
+            $"Give another plan to the tenants ({plan.Tenants}) and users ({plan.Users}) that have {plan.Name}. "
+            + "Removed ones count as long as they can be restored.");
+    }
+
+    public Task<Outcome<UserPlan>> FindOfUserAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancel)
+            .SelectAsync(static user => new UserPlan(user.Plan ?? PlanText.None));
+
+    public Task<Refusal?> AssignAsync(Caller caller, string address, string plan, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeHost, address, cancel).RunAsync(async user =>
+        {
+            var name = PlanText.NameOf(plan);
+            if (name != user.Plan
+                && (await CheckAsync(caller, plan, cancel) ?? await SaveAsync(caller, user, name, cancel)) is { } no)
+            {
+                return no;
+            }
+
+            await warnings.OfUserAsync(caller, user, cancel);
+            return null;
+        });
+
+    /// <summary>Returns null if the caller can assign the plan, or if the request names none.</summary>
+    public async Task<Refusal?> CheckAsync(Caller caller, string? plan, CancellationToken cancel) =>
+        plan is null || PlanText.NameOf(plan) is null ? null
+        : caller.Require(Permission.ChangeHost) ?? RequireUpgrade()
+            ?? (await FindAsync(plan, isCounted: false, cancel) is null ? Unknown(plan) : null);
+
+    /// <summary>Checks the plan and the domain limit that a request gives to a tenant.</summary>
+    public async Task<Refusal?> CheckTermsAsync(Caller caller, TenantTerms terms, CancellationToken cancel) =>
+        (terms.DomainsMax is null ? null : RequireUpgrade()) ?? await CheckAsync(caller, terms.Plan, cancel);
+
+    private static void Record(AuditEntry audit, PlanView? old, PlanView? now)
+    {
+        _ = audit.Set("name", old?.Name, now?.Name).Set("maxUsers", old?.MaxUsers, now?.MaxUsers)
+            .Set("maxDomains", old?.MaxDomains, now?.MaxDomains)
+            .Set("totalStorage", old?.TotalStorage, now?.TotalStorage)
+            .Set("mailboxStorage", old?.MailboxStorage, now?.MailboxStorage)
+            .Set("off", old?.Off ?? [], now?.Off ?? []).Set("on", old?.On ?? [], now?.On ?? []);
+        foreach (var name in PlanText.Settings.Select(static setting => setting.Name))
+        {
+            _ = audit.Set(name, old?.Sending.GetValueOrDefault(name), now?.Sending.GetValueOrDefault(name));
+        }
+    }
+
+    private Refusal? RequireUpgrade() => upgrade.IsPast07 ? null
+        : Refusal.Upgrading("Older nodes would ignore plans and domain limits. Upgrade all nodes.");
+
+    private async Task<ServicePlan?> FindAsync(string text, bool isCounted, CancellationToken cancel) =>
+        PlanText.NameOf(text) is { } name && PoolOperations.IsName(name)
+            ? await store.FindAsync(name, isCounted, cancel) : null;
+
+    private async Task<Refusal?> SaveAsync(Caller caller, AccountRecord user, string? plan, CancellationToken cancel)
+    {
+        using var audit = caller.Audit("user.plan", user).Set("plan", user.Plan, plan);
+        var change = await store.AssignAsync(user, plan, cancel);
+        return change == DirectoryChange.Conflict ? Unknown(plan) : Refusal.From(change, "user", user.Address);
+    }
+
+    private async Task<Outcome<Provisioned<PlanView>>> SetAsync(
+        Caller caller, string text, PlanDefinition asked, bool isWhole, CancellationToken cancel)
+    {
+        var empty = new ServicePlan(PlanText.NameOf(text) ?? "", default, []);
+        var badName = PoolOperations.IsName(empty.Name) ? null : Refusal.Invalid(
+            "The name", "Use a short name of letters, digits, \"-\", \"_\" and \".\", other than none and inherit.");
+        if ((caller.Require(Permission.ChangeHost) ?? badName ?? PlanText.Apply(empty, asked).Refusal
+            ?? RequireUpgrade()) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var isNew = false;
+        using var audit = caller.Audit("plan.set", null, empty.Name);
+        var change = await store.SetAsync(
+            empty.Name,
+            old =>
+            {
+                isNew = old is null;
+                var now = (isWhole ? empty : old) is { } start ? PlanText.Apply(start, asked).Value : null;
+                Record(audit, old is null ? null : PlanText.View(old), now is null ? null : PlanText.View(now));
+                return now;
+            },
+            cancel);
+        if (change == DirectoryChange.Done && await store.FindAsync(empty.Name, isCounted: true, cancel) is { } saved)
+        {
+            await warnings.OfPlanAsync(caller, saved, cancel);
+            return new Provisioned<PlanView>(PlanText.View(saved), isNew);
+        }
+
+        return change switch
+        {
+            DirectoryChange.Conflict =>
+                Refusal.Full("Too many plans", $"There can be {PlanStore.PlansMax} plans. Remove one first."),
+            DirectoryChange.NotFound when isWhole || !isNew =>
+                Refusal.Invalid("The pool", "The plan names a pool that does not exist. Add the pool first."),
+            _ => Refusal.NotFound("plan", text),
+        };
+    }
+}

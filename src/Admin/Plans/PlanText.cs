@@ -1,0 +1,99 @@
+using System.Globalization;
+using MailCluster.Actors.Sending;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sending;
+using MailCluster.Admin.Switches;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Plans;
+
+/// <summary>Parses and writes the values of a plan.</summary>
+internal static class PlanText
+{
+    public const string None = "none";
+
+    public const string FieldDescription = "The name of a plan, or none. Only the host sets it. If omitted, it stays";
+
+    /// <summary>A change of "visible" would have to restart the address book of each tenant with the plan.</summary>
+    public static readonly NamedSwitch[] Switches =
+        Array.FindAll(NamedSwitch.All, static one => one.Bit != UserSwitches.Visible);
+
+    public static readonly SendingSetting[] Settings = [.. SendingSetting.All.Where(static one => one.IsForPlans)];
+
+    /// <summary>Returns the stored form of a name, or null for "none".</summary>
+    public static string? NameOf(string text) => text.Trim().ToLowerInvariant() is var name and not None ? name : null;
+
+    /// <summary>Writes a size of a <see cref="PlanView"/> for people.</summary>
+    public static string? Size(string? bytes, Func<long, string> write) =>
+        long.TryParse(bytes, CultureInfo.InvariantCulture, out var octets) ? write(octets) : bytes;
+
+    public static PlanView View(ServicePlan plan) => new(
+        plan.Name, Text(plan.Values.Tenant.Users), Text(plan.Values.Tenant.Domains), Text(plan.Values.Tenant.Octets),
+        Text(plan.Values.MailboxOctets), plan.Sending, Names(plan.Values.Off), Names(plan.Values.On), plan.Tenants,
+        plan.Users);
+
+    /// <summary>Returns the plan with the values that the request names.</summary>
+    public static Outcome<ServicePlan> Apply(ServicePlan plan, PlanDefinition asked)
+    {
+        var old = plan.Values;
+        long? users = old.Tenant.Users, domains = old.Tenant.Domains, total = old.Tenant.Octets;
+        var (each, sending) = (old.MailboxOctets, new Dictionary<string, string>(plan.Sending));
+        string[] named = [.. asked.Off ?? [], .. asked.On ?? []];
+        var refusal = asked.MaxUsers is { } a && !LimitText.TryNumber(a, int.MaxValue, out users)
+                ? Refusal.Invalid("The number of users", "Use a number of at least 1, or none.")
+            : asked.MaxDomains is { } b && !LimitText.TryNumber(b, int.MaxValue, out domains)
+                ? Refusal.Invalid("The number of domains", "Use a number of at least 1, or none.")
+            : asked.TotalStorage is { } c && !LimitText.TryStorage(c, out total)
+                ? Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.")
+            : asked.MailboxStorage is { } d && !LimitText.TryStorage(d, out each)
+                ? Refusal.Invalid("The mailbox storage", $"{LimitText.SizeForms}, none or inherit is expected.")
+            : Names(Bits(named)).Length != named.Length
+                ? Refusal.Invalid(
+                    "The list of switches", $"Name each at most once: {string.Join(", ", Names(UserSwitches.All))}.")
+            : Apply(sending, asked.Sending);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        var values = new PlanValues(
+            new(Limit(total), (int?)Limit(users), (int?)Limit(domains)), each,
+            asked.Off is null ? old.Off & ~Bits(named) : Bits(asked.Off),
+            asked.On is null ? old.On & ~Bits(named) : Bits(asked.On));
+        return new ServicePlan(plan.Name, values, sending);
+    }
+
+    private static Refusal? Apply(Dictionary<string, string> sending, SendingChange? asked)
+    {
+        foreach (var (setting, text) in asked?.Given() ?? [])
+        {
+            if (!setting.IsForPlans || !setting.TryParse(text, out var value))
+            {
+                return Refusal.Invalid(
+                    $"The value of {setting.Name}",
+                    setting.IsForPlans ? $"Use {setting.Forms()}." : "A plan holds only a tenant's pools and limits.");
+            }
+
+            _ = sending.Remove(setting.Name);
+            if (value is not null)
+            {
+                sending[setting.Name] = value;
+            }
+        }
+
+        return null;
+    }
+
+    private static long? Limit(long? value) => value == MailboxLimits.None ? null : value;
+
+    private static string? Text(long? value) =>
+        value == MailboxLimits.None ? None : value?.ToString(CultureInfo.InvariantCulture);
+
+    private static string[] Names(UserSwitches bits) =>
+        [.. Switches.Where(one => bits.HasFlag(one.Bit)).Select(static one => one.Name)];
+
+    private static UserSwitches Bits(IReadOnlyList<string> names) => Switches
+        .Where(one => names.Contains(one.Name)).Aggregate(UserSwitches.None, static (bits, one) => bits | one.Bit);
+}

@@ -1,0 +1,75 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Operations;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
+using static System.FormattableString;
+
+namespace MailCluster.Admin.Plans;
+
+/// <summary>Tells the caller what exceeds the limits after a change. A repeated request gets the same list.</summary>
+internal sealed class PlanWarnings(ExcessSearch search)
+{
+    public async Task OfPlanAsync(Caller caller, ServicePlan plan, CancellationToken cancel)
+    {
+        await OfTenantsAsync(caller, plan.Values.Tenant, ExcessSearch.OfTenantPlan, plan.Name, cancel);
+        if (plan.Values.MailboxOctets >= 0)
+        {
+            await OfMailboxesAsync(caller, ExcessSearch.OfTenantPlan, plan.Name, cancel);
+            await OfMailboxesAsync(caller, ExcessSearch.OfUserPlan, plan.Name, cancel);
+        }
+    }
+
+    /// <summary>Also names the tenant's own limits, which would make a new plan seem to have no effect.</summary>
+    public async Task OfTenantAsync(Caller caller, TenantState tenant, CancellationToken cancel)
+    {
+        var terms = tenant.Terms;
+        string?[] own =
+        [
+            terms.UsersMax is null ? null : "users", terms.DomainsMax is null ? null : "domains",
+            terms.TotalOctets is null ? null : "total storage",
+        ];
+        if (terms.Plan is not null && own.OfType<string>().ToArray() is [_, ..] exceptions)
+        {
+            caller.Warn($"{tenant.Name} has limits of its own, which override the plan: {NameList.Write(exceptions)}. "
+                + "Set them to none to follow the plan.");
+        }
+
+        await OfTenantsAsync(caller, tenant.Limits, ExcessSearch.OfTenant, tenant.Id.Value, cancel);
+        await OfMailboxesAsync(caller, ExcessSearch.OfTenant, tenant.Id.Value, cancel);
+    }
+
+    public Task OfUserAsync(Caller caller, AccountRecord user, CancellationToken cancel) =>
+        OfMailboxesAsync(caller, ExcessSearch.OfUser, user.Id.Value, cancel);
+
+    private Task OfMailboxesAsync(Caller caller, string column, object key, CancellationToken cancel) =>
+        WarnAsync(caller, ExcessKind.Quota, "mailbox quota", column, key, cancel);
+
+    private async Task OfTenantsAsync(
+        Caller caller, TenantLimits limits, string column, object key, CancellationToken cancel)
+    {
+        (long? Limit, ExcessKind Kind, string Title)[] kinds =
+        [
+            (limits.Users, ExcessKind.Users, "user limit"), (limits.Domains, ExcessKind.Domains, "domain limit"),
+            (limits.Octets, ExcessKind.Storage, "storage limit"),
+        ];
+        foreach (var (_, kind, title) in kinds.Where(static one => one.Limit is not null))
+        {
+            await WarnAsync(caller, kind, title, column, key, cancel);
+        }
+    }
+
+    private async Task WarnAsync(
+        Caller caller, ExcessKind kind, string title, string column, object key, CancellationToken cancel)
+    {
+        var isSize = kind == ExcessKind.Storage || kind == ExcessKind.Quota;
+        var found = await search.FindAsync(kind, column, key, NameList.RowsToRead, cancel);
+        string[] names =
+            [.. from one in found where !one.IsCutOff select $"{one.Name} ({Text(one.Used)} of {Text(one.Limit)})"];
+        caller.Warn(names is [] ? null : $"Over the {title}: {NameList.Write(names)}. Nothing was deleted, but "
+            + (isSize ? "new mail is refused until there is room." : "no more can be added."));
+        caller.Warn(names.Length == found.Length ? null
+            : Invariant($"The {title} was checked only for the first {kind.CheckedMax:N0}. Others may exceed it."));
+
+        string Text(long value) => isSize ? StorageText.Size(value) : Invariant($"{value}");
+    }
+}

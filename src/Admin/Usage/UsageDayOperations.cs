@@ -1,0 +1,110 @@
+using System.ComponentModel;
+using System.Globalization;
+using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Plans;
+using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Usage;
+
+internal readonly record struct UsageDayRequest(
+    [property: Description("Lists only the tenant that has this name now")] string? Tenant,
+    [property: Description("Lists only the tenant with this permanent id, even if it was removed")] string? TenantId,
+    [property: Description("The first day, such as 2026-12-01 (UTC). Default: the first of the last day's month")]
+    string? From,
+    [property: Description("The last day. Default: today")] string? To);
+
+internal sealed record UsageDayView(
+    DateOnly Day,
+    [property: Description("The tenant's permanent id")] string TenantId,
+    [property: Description("The tenant's name on that day")] string Tenant,
+    [property: Description("The tenant's plan at the day's last sample")] string? Plan,
+    long Users,
+    [property: Description("The users by their own plan, else the tenant's, else none")]
+    IReadOnlyDictionary<string, long> UsersByPlan,
+    long Domains,
+    long Messages,
+    long Octets,
+    [property: Description("Recipients that other servers have accepted, including forwarded mail")] long Sent)
+{
+    public string DayText() => Day.ToString("O", CultureInfo.InvariantCulture);
+
+    public string PlansText() => string.Join(' ', UsersByPlan.Select(static one => $"{one.Key}={one.Value}"));
+}
+
+/// <summary>Lists what <see cref="DailyUsage"/> has recorded.</summary>
+internal sealed class UsageDayOperations(
+    CallerDirectory lookup, DailyUsageStore store, DailyUsage usage, SentRecorder sent)
+{
+    public async Task<Outcome<Page<UsageDayView>>> ListAsync(
+        Caller caller, UsageDayRequest request, PageRequest page, CancellationToken cancel)
+    {
+        var parsed = caller.Require(Permission.ReadTenant) ?? page.Fault ?? Parse(request, page);
+        if (parsed.Value is not { } query)
+        {
+            return parsed.Refusal!;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancel);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (scope.Value.Name is { } name)
+        {
+            if (await lookup.FindTenantAsync(caller, name, cancel) is not { PermanentId: var id }
+                || (query.PermanentId ?? id) != id)
+            {
+                return Refusal.NotFound("tenant", request.TenantId ?? name);
+            }
+
+            query = query with { PermanentId = id, Reader = caller.Tenant };
+        }
+
+        await sent.FlushAsync();
+        return page.Of(
+            await store.ListAsync(query, page.RowsToRead, cancel), View,
+            static row => $"{row.Day.DayNumber}/{row.PermanentId}");
+    }
+
+    private static DateOnly? DayOf(string? text, DateOnly preset) => text is null ? preset
+        : DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day) ? day
+        : null;
+
+    private static long? NumberOf(string? text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static UsageDayView View(UsageDay row)
+    {
+        var (plans, rest) = (new SortedDictionary<string, long>(row.UserPlans, StringComparer.Ordinal), row.Plan);
+        if (row.Users - plans.Values.Sum() is > 0 and var others)
+        {
+            rest ??= PlanText.None;
+            plans[rest] = plans.GetValueOrDefault(rest) + others;
+        }
+
+        return new(
+            row.Day, IdentityRules.Text(row.PermanentId), row.Name, row.Plan, row.Users, plans, row.Domains,
+            row.Messages, row.Octets, row.Sent);
+    }
+
+    private Outcome<UsageDayQuery> Parse(UsageDayRequest request, PageRequest page)
+    {
+        if (DayOf(request.To, usage.Today) is not { } last
+            || DayOf(request.From, new(last.Year, last.Month, 1)) is not { } first || first > last)
+        {
+            return Refusal.Invalid("The period", "Use days such as 2026-12-01. The first must not be after the last.");
+        }
+
+        if (request.TenantId is not null && NumberOf(request.TenantId) is null)
+        {
+            return Refusal.Invalid("\"tenantId\"", "Use the \"id\" of a tenant.");
+        }
+
+        return Array.ConvertAll((page.After ?? $"{first.DayNumber}/0").Split('/'), NumberOf) is [{ } day, { } id]
+            ? new UsageDayQuery((day, id), last, NumberOf(request.TenantId), null) : PageRequest.InvalidAfter;
+    }
+}

@@ -1,0 +1,34 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Sending;
+
+namespace MailCluster.Storage.Lookups;
+
+/// <summary>Reads the sending limits with a login, so that plans add no round trip to a submission.</summary>
+internal sealed class SendingPart(SendingPolicy policy) : IAccountPart
+{
+    private static readonly string s_ofTenant = new SendingOwner(SendingLevel.Tenant, 0L).ValuesSql("$2");
+    private static readonly string s_ofUser = new SendingOwner(SendingLevel.User, 0L).ValuesSql("$1");
+
+    public Action Join(AccountBatch batch, NameUse use)
+    {
+        var versions = policy.Versions;
+        var rules = use == NameUse.Login ? policy.Fresh : null;
+        var tenants = rules is { HasTenantValues: true, Pools.Count: 0 }
+            ? batch.ForEachAccount(s_ofTenant, "tt", Read) : null;
+        var users = rules is { HasUserValues: true } ? batch.ForEachAccount(s_ofUser, "tt", Read) : null;
+        return () =>
+        {
+            foreach (var (account, values) in tenants?.Invoke() ?? [])
+            {
+                policy.Fill(rules!, new(account.Tenant), values.Distinct().ToDictionary(), versions.Tenants);
+            }
+
+            foreach (var (account, values) in users?.Invoke() ?? [])
+            {
+                policy.Fill(new(account.Id), values.Distinct().ToDictionary(), versions.Users);
+            }
+        };
+    }
+
+    private static (string Name, string Value) Read(ISqlRow row) => (row.Text(0), row.Text(1));
+}

@@ -1,0 +1,32 @@
+namespace MailCluster.Storage.Stores;
+
+/// <summary>
+/// Expressions that read the plan of the tenant "t" or of the account "a". No value of a plan is ever copied, so a
+/// change writes one row however many tenants have the plan.
+/// </summary>
+internal static class PlanSql
+{
+    public const string OfTenant = "FROM service_plan sp WHERE sp.name = t.plan";
+    public const string OfAccount = "FROM service_plan sp WHERE sp.name = a.plan";
+
+    // The tenant's limits in force. NULL means unlimited.
+    public const string TotalOctets = $"coalesce(t.total_octets, (SELECT sp.total_octets {OfTenant}))";
+    public const string UsersMax = $"CAST(coalesce(t.users_max, (SELECT sp.users_max {OfTenant})) AS bigint)";
+    public const string DomainsMax = $"CAST(coalesce(t.domains_max, (SELECT sp.domains_max {OfTenant})) AS bigint)";
+
+    // The quotas for each mailbox.
+    public const string TenantQuota = $"(SELECT sp.storage_octets {OfTenant})";
+    public const string UserQuota = $"(SELECT sp.storage_octets {OfAccount})";
+
+    // The tenant's present usage.
+    public const string Octets = $"(SELECT CAST(coalesce(sum(ut.octets), 0) AS bigint) {Totals})";
+    public const string Users = $"(SELECT CAST(coalesce(sum(ut.users), 0) AS bigint) {Totals})";
+    public const string Messages = $"(SELECT CAST(coalesce(sum(ut.messages), 0) AS bigint) {Totals})";
+    public const string Domains = "(SELECT count(*) FROM domain td WHERE td.tenant = t.id)";
+
+    /// <summary>Selects how many more domains a tenant may have, or NULL. A condition on "t" must follow.</summary>
+    public const string DomainsLeft =
+        $"SELECT CASE WHEN {DomainsMax} IS NOT NULL THEN {DomainsMax} - {Domains} END FROM tenant t WHERE ";
+
+    private const string Totals = "FROM usage_total ut WHERE ut.month = 0 AND ut.scope = -t.id";
+}
