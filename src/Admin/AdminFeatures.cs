@@ -28,6 +28,7 @@ using MailCluster.Admin.Homes;
 using MailCluster.Admin.Inventories;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.JunkControl;
+using MailCluster.Admin.Languages;
 using MailCluster.Admin.Learning;
 using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Mailboxes;
@@ -108,6 +109,8 @@ internal static class AdminFeatures
                 typeof(InvitationStore), typeof(CustomerStore), typeof(UserStore)], OnboardingEndpoints.Map,
             () => OnboardingJson.Default, OnboardingCommands.AddTo),
         new([typeof(NameOperations)], NameEndpoints.Map, () => NameJson.Default, NameCommand.AddTo),
+        new([typeof(LanguageOperations), typeof(Storage.Stores.LanguageStore)], LanguageEndpoints.Map,
+            () => LanguageJson.Default, LanguageCommands.AddTo),
         new([typeof(DkimOperations), typeof(DkimKeyring), typeof(Storage.Stores.DkimRotationStore),
                 typeof(Storage.Stores.DomainSettingStore)], DkimEndpoints.Map, () => DkimJson.Default, null),
         new([typeof(ClientSettingsOperations), typeof(MtaStsOperations)], DiscoveryEndpoints.Map,

@@ -94,8 +94,11 @@ public sealed class MailboxQuotas : IDisposable
 
     internal MailboxQuota? Fill(MailboxId mailbox, LimitLevels? levels, long version)
     {
-        var quota = levels is null ? null
-            : new MailboxQuota(levels.Name, Of(levels), levels.Total) { Move = levels.Move, Language = levels.Language };
+        var quota = levels is null ? null : new MailboxQuota(levels.Name, Of(levels), levels.Total)
+        {
+            Move = levels.Move,
+            Language = levels.Language,
+        };
         _quotas.Set(mailbox, quota, version);
         return quota;
     }
@@ -191,6 +194,8 @@ public sealed class MailboxQuotas : IDisposable
     }
 
     public void Dispose() => _store.Changed -= _quotas.Clear;
+
+    internal void Forget(MailboxId mailbox) => _quotas.Remove(mailbox);
 
     internal void Reload(QuotaPolicy policy)
     {

@@ -3,9 +3,11 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Translations;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Translations;
 
 namespace MailCluster.Actors.Scheduling;
 
@@ -19,7 +21,8 @@ internal interface IAliasLookup
 /// Maps calendar user addresses to mailboxes. A user's addresses are the login and the aliases that lead to no other
 /// mailbox. All methods throw <see cref="StoreUnavailableException"/>.
 /// </summary>
-internal sealed class CalendarUsers(AccountDirectory directory, MailboxQuotas mailboxes, IAliasLookup aliases)
+internal sealed class CalendarUsers(
+    AccountDirectory directory, MailboxQuotas mailboxes, IAliasLookup aliases, SystemMail mail)
 {
     /// <summary>Returns CALDAV:calendar-user-address-set, without "mailto:" and with the login first.</summary>
     public async ValueTask<List<string>> ListAddressesAsync(SaslIdentity user)
@@ -40,6 +43,9 @@ internal sealed class CalendarUsers(AccountDirectory directory, MailboxQuotas ma
     /// <summary>Returns the user's full name, or null.</summary>
     public async ValueTask<string?> NameOfAsync(SaslIdentity user) =>
         (await directory.FindLoginAsync(user.Address, CancellationToken.None))?.DisplayName;
+
+    public async ValueTask<Language> LanguageOfAsync(SaslIdentity user) =>
+        mail.LanguageOf(await directory.FindLoginAsync(user.Address, CancellationToken.None));
 
     /// <summary>Returns null if the mailbox has been removed.</summary>
     public async ValueTask<SaslIdentity?> FindAsync(MailboxId mailbox) =>

@@ -16,7 +16,7 @@ internal static class CommandOverview
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit", "complaint", "webhook"]),
         ("Administrators", ["admin", "token", "second-factor", "sso", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key", "passwords"]),
-        ("Tools", ["conformance", "load", "version", "licenses", "completion"]),
+        ("Tools", ["conformance", "load", "language", "version", "licenses", "completion"]),
     ];
 
     public static void Write(RootCommand root, TextWriter output)

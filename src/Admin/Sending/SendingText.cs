@@ -2,6 +2,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Pools;
 using MailCluster.Shared.Text;
+using MailCluster.Shared.Translations;
 
 namespace MailCluster.Admin.Sending;
 
@@ -56,9 +57,13 @@ internal static class SendingText
         " or ", setting.Levels.Select(static level => level == SendingLevel.Host ? "the host" : $"a {level.Name()}"));
 
     /// <summary>Says where a value comes from.</summary>
-    public static string Origin(SendingValueView view) =>
-        view.IsSetByTenant ? $"{view.From}, set by the tenant (the host allows {view.Ceiling})"
-        : view.From == SendingLevel.Configuration.Name() ? "default" : view.From;
+    public static string Origin(SendingValueView view) => Origin(view, Language.English);
+
+    public static string Origin(SendingValueView view, Language language) => view.IsSetByTenant
+        ? language.Text(
+            "{level}, set by the tenant (the host allows {limit})", language.Text(view.From),
+            language.Text(view.Ceiling ?? ""))
+        : language.Text(view.From == SendingLevel.Configuration.Name() ? "default" : view.From);
 
     /// <param name="value">The form that is stored, or null for "inherit".</param>
     public static bool TryParse(this SendingSetting setting, string text, out string? value)

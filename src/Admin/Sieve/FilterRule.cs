@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sieve;
+using MailCluster.Shared.Translations;
 
 namespace MailCluster.Admin.Sieve;
 
@@ -155,18 +156,22 @@ internal sealed record FilterRule(
         return fault is null ? null : Refusal.Invalid("The target", fault);
     }
 
-    public string DescribeConditions() => Conditions.Length == 0 ? "Every message" : string.Join(
-        MatchesAny ? " or " : " and ",
-        Conditions.Select(static each => $"{TextOf(Fields, each.Field)} {TextOf(Tests, each.Test)} “{each.Value}”"));
+    public string DescribeConditions(Language language) => Conditions.Length == 0 ? language.Text("Every message")
+        : string.Join(
+            $" {(MatchesAny ? language.Text("or") : language.Text("and"))} ",
+            Conditions.Select(each => language.Text(
+                "{part} {comparison} “{text}”", language.Text(TextOf(Fields, each.Field)!),
+                language.Text(TextOf(Tests, each.Test)!), each.Value)));
 
-    public string DescribeActions() => (MarksRead ? "Mark as read. " : "") + (Flags ? "Flag. " : "")
-        + string.Join(' ', AllActions.Select(static each => each.Kind switch
+    public string DescribeActions(Language language) => (MarksRead ? language.Text("Mark as read") + ". " : "")
+        + (Flags ? language.Text("Flag.") + " " : "")
+        + string.Join(' ', AllActions.Select(each => each.Kind switch
         {
-            "file" => $"Move to {each.Target}.",
-            "copy" => $"Send a copy to {each.Target}.",
-            "redirect" => $"Redirect to {each.Target}.",
-            "reject" => $"Reject: {each.Target}",
-            _ => $"{TextOf(Actions, each.Kind)}.",
+            "file" => language.Text("Move to {folder}.", each.Target),
+            "copy" => language.Text("Send a copy to {address}.", each.Target),
+            "redirect" => language.Text("Redirect to {address}.", each.Target),
+            "reject" => language.Text("Reject: {text}", each.Target),
+            _ => $"{language.Text(TextOf(Actions, each.Kind)!)}.",
         }));
 
     private static string? TextOf((string Value, string Text)[] options, string value) =>

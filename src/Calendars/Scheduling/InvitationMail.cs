@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Calendars.Content;
 using MailCluster.Calendars.Dates;
 using MailCluster.Calendars.Files;
+using MailCluster.Shared.Translations;
 using MimeKit;
 using MimeKit.Utils;
 
@@ -29,13 +30,16 @@ internal static class InvitationMail
 
     /// <summary>Writes the mail in 7 bits, unless <paramref name="isUtf8"/> allows UTF-8 in its header.</summary>
     /// <param name="sender">The address of somebody who acts for the author (RFC 5322 §3.6.2).</param>
+    /// <param name="language">The author's language. Default: English.</param>
     public static byte[] Write(
-        ItipMessage message, string from, List<string> to, bool isUtf8, DateTimeOffset now, string? sender = null)
+        ItipMessage message, string from, List<string> to, bool isUtf8, DateTimeOffset now, string? sender = null,
+        Language? language = null)
     {
+        language ??= Language.English;
         var calendar = new CalendarObject(message.Calendar);
         var item = calendar.Components[0];
-        var title = OneLine(item.Text("SUMMARY") ?? "(no title)");
-        var subject = $"{Heading(message, item)}: {title}";
+        var title = OneLine(item.Text("SUMMARY") ?? language.Text("(no title)"));
+        var subject = $"{Heading(language, message, item)}: {title}";
         using var mail = new MimeMessage { Subject = subject, Date = now };
         mail.MessageId = MimeUtils.GenerateMessageId(from[(from.LastIndexOf('@') + 1)..]);
         mail.From.Add(new MailboxAddress(OneLine(message.Sender.Parameter("CN") ?? ""), from));
@@ -57,7 +61,8 @@ internal static class InvitationMail
         part.SetText(Encoding.UTF8, Encoding.UTF8.GetString(message.Calendar.ToCrLfBytes()));
         part.ContentType.Parameters["method"] = message.Method;
         part.ContentType.Name = "invite.ics";
-        mail.Body = new MultipartAlternative { new TextPart("plain") { Text = Describe(calendar, subject) }, part };
+        var text = new TextPart("plain") { Text = Describe(language, calendar, subject) };
+        mail.Body = new MultipartAlternative { text, part };
         mail.Prepare(EncodingConstraint.SevenBit);
         var format = FormatOptions.Default.Clone();
         (format.NewLineFormat, format.International) = (NewLineFormat.Dos, isUtf8);
@@ -98,34 +103,36 @@ internal static class InvitationMail
     private static string OneLine(string text) =>
         string.Concat(text.EnumerateRunes().Take(200).Select(rune => Rune.IsControl(rune) ? new Rune(' ') : rune));
 
-    private static string Heading(ItipMessage message, Component item) => message.Method switch
+    private static string Heading(Language language, ItipMessage message, Component item) => message.Method switch
     {
-        "CANCEL" => "Cancelled",
-        "REQUEST" => message.IsUpdate ? "Updated invitation" : "Invitation",
+        "CANCEL" => language.Text("Cancelled"),
+        "REQUEST" => message.IsUpdate ? language.Text("Updated invitation") : language.Text("Invitation"),
         _ => item.Line("ATTENDEE")!.Answer switch
         {
-            "ACCEPTED" => "Accepted",
-            "DECLINED" => "Declined",
-            "TENTATIVE" => "Tentatively accepted",
-            _ => "Reply",
+            "ACCEPTED" => language.Text("Accepted"),
+            "DECLINED" => language.Text("Declined"),
+            "TENTATIVE" => language.Text("Tentatively accepted"),
+            _ => language.Text("Reply"),
         },
     };
 
     /// <summary>Describes the meeting for mail clients that do not show calendar parts (RFC 6047 §2.4).</summary>
-    private static string Describe(CalendarObject calendar, string subject)
+    private static string Describe(Language language, CalendarObject calendar, string subject)
     {
         var item = calendar.Components[0];
         var text = new StringBuilder(subject).Append("\r\n\r\n");
         if (Recurrence.StartOf(item) is { } start)
         {
             var zone = start.IsUtc ? " UTC" : start.ZoneId is { } name ? $" ({name})" : "";
-            var format = start.IsDate ? "dddd, d MMMM yyyy" : "dddd, d MMMM yyyy, HH:mm";
-            Add("When", start.Local.ToString(format, CultureInfo.InvariantCulture) + zone
-                + (Recurrence.Recurs(item) ? ", repeating" : ""));
+            var day = language.Tag == Language.English.Tag
+                ? start.Local.ToString("dddd, d MMMM yyyy", CultureInfo.InvariantCulture)
+                : language.Date(new(start.Local.Ticks, TimeSpan.Zero));
+            var time = day + (start.IsDate ? "" : start.Local.ToString(", HH:mm", CultureInfo.InvariantCulture)) + zone;
+            Add(language.Text("When:"), Recurrence.Recurs(item) ? language.Text("{time}, repeating", time) : time);
         }
 
-        Add("Where", item.Text("LOCATION"));
-        Add("Organizer", item.Line("ORGANIZER")?.MailAddress);
+        Add(language.Text("Where:"), item.Text("LOCATION"));
+        Add(language.Text("Organizer:"), item.Line("ORGANIZER")?.MailAddress);
         if (item.Text("DESCRIPTION") is { Length: > 0 and <= MaxDescriptionLength } description)
         {
             text.Append("\r\n").Append(description.ReplaceLineEndings("\r\n")).Append("\r\n");
@@ -137,7 +144,7 @@ internal static class InvitationMail
         {
             if (!string.IsNullOrEmpty(value))
             {
-                text.Append(label).Append(": ").Append(OneLine(value)).Append("\r\n");
+                text.Append(label).Append(' ').Append(OneLine(value)).Append("\r\n");
             }
         }
     }

@@ -50,7 +50,8 @@ internal sealed class Outbox(
                 var traits = more | MessageTraits.Scheduling | MessageTraits.AuthorVerified
                     | (group.Key ? MessageTraits.Utf8Header : MessageTraits.None);
                 var mail = InvitationMail.Write(
-                    message, from, [.. group], group.Key, now, Agent is null ? null : ForSmtp(Agent.Address));
+                    message, from, [.. group], group.Key, now, Agent is null ? null : ForSmtp(Agent.Address),
+                    await users.LanguageOfAsync(user));
                 Mail = Mail.Add(new(from, [.. group], mail, (int)traits) { Agent = Agent?.Account ?? default });
             }
         }

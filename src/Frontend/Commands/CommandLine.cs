@@ -1,11 +1,12 @@
 using System.CommandLine;
+using MailCluster.Actors;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Languages;
 using MailCluster.Admin.Moves;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Commands.Sendmail;
-using MailCluster.Actors;
 using MailCluster.Frontend.Options;
 using MailCluster.Import.Commands;
 
@@ -106,6 +107,7 @@ internal static class CommandLine
             ConformanceCommand.Make(terminal, TimeProvider.System),
             LoadCommand.Make(terminal, TimeProvider.System),
             version,
+            LanguageCommands.Make(terminal),
             LicensesCommand.Make(terminal),
             CompletionCommand.Make(terminal),
             docs,

@@ -118,12 +118,16 @@ internal sealed class Language
                 end--;
             }
 
+            // The full stop may be part of a value, as in "Dr. Lee".
+            if (known is null && Recognize(english, isStrict: false) is { } whole)
+            {
+                return whole;
+            }
+
             done.Add(known ?? sentences[start]);
         }
 
-        // The full stop may be part of a value, as in "Dr. Lee".
-        var text = string.Join(' ', done);
-        return text == english ? Recognize(english, isStrict: false) ?? english : text;
+        return string.Join(' ', done);
     }
 
     public string Number(long value) => WithSeparators(value.ToString("N0", CultureInfo.InvariantCulture));

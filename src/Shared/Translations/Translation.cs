@@ -7,7 +7,7 @@ internal sealed record Translation(string Id, string[] Forms, PluralRule Rule)
 {
     public const string Count = "{count}";
 
-    /// <summary>Keeps a mail that repeats a text for each recipient within its size limit.</summary>
+    /// <summary>A translation may be this many times as long as the English, which bounds the size of mail.</summary>
     private const int GrowthMax = 5;
 
     /// <summary>Returns the usable entries. Like gettext, it skips fuzzy and empty ones without a problem.</summary>

@@ -1,7 +1,16 @@
 // Conveniences for the console. Every page works without this script.
 "use strict";
 
-const localTime = (hasSeconds) => new Intl.DateTimeFormat(undefined, {
+// English pages keep the browser's own format. So does a host's language whose tag the browser rejects.
+function timeLocale() {
+  try {
+    return document.documentElement.lang === "en" ? [] : Intl.getCanonicalLocales(document.documentElement.lang);
+  } catch {
+    return [];
+  }
+}
+
+const localTime = (hasSeconds) => new Intl.DateTimeFormat(timeLocale(), {
   year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit",
   second: hasSeconds ? "2-digit" : undefined, timeZoneName: "short", hourCycle: "h23",
 });
@@ -33,11 +42,11 @@ async function copy(button) {
   const status = button.querySelector("[role=status]");
   try {
     await navigator.clipboard.writeText(list ? list.innerText : value.textContent);
-    status.textContent = "Copied";
+    status.textContent = document.body.dataset.copied;
   } catch {
     // Browsers offer the clipboard only to pages that were loaded over HTTPS.
     getSelection().selectAllChildren(value);
-    status.textContent = "Selected";
+    status.textContent = document.body.dataset.selected;
   }
   setTimeout(() => { status.textContent = ""; }, 2000);
 }
@@ -83,7 +92,8 @@ document.addEventListener("submit", (event) => {
 document.addEventListener("change", ({ target }) => {
   if (target.dataset?.maxBytes) {
     const max = Number(target.dataset.maxBytes);
-    target.setCustomValidity(target.files[0]?.size > max ? `Choose a file of at most ${max / 2 ** 20} MiB.` : "");
+    const tooLarge = document.body.dataset.tooLarge.replace("{size}", `${max / 2 ** 20} MiB`);
+    target.setCustomValidity(target.files[0]?.size > max ? tooLarge : "");
     target.reportValidity();
   }
 });

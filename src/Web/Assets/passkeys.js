@@ -13,10 +13,10 @@ async function askForPasskey(form, field) {
     form.submit();
   } catch (error) {
     problem.textContent = {
-      NotAllowedError: "The request was cancelled, or no matching passkey was found. Try again.",
-      InvalidStateError: "This device already has a passkey for your login.",
-      SecurityError: "Passkeys need a host name. Open the console by its name instead of an IP address.",
-    }[error.name] ?? "Passkeys need HTTPS and a recent browser.";
+      NotAllowedError: problem.dataset.cancelled,
+      InvalidStateError: problem.dataset.duplicate,
+      SecurityError: problem.dataset.insecure,
+    }[error.name] ?? problem.dataset.unsupported;
     problem.hidden = false;
   }
 }

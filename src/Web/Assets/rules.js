@@ -1,13 +1,14 @@
 // Adds and removes the conditions and actions of a filter rule. Without this script, each list has one spare row.
 "use strict";
 
-const targetLabels = { file: "Name of the new folder", copy: "Address", redirect: "Address", reject: "Reason" };
+// The data attributes of a row that have the translated label of its target.
+const targetLabels = { file: "file", copy: "copyTo", redirect: "copyTo", reject: "reason" };
 
 // Shows only the fields that the row's action needs.
 function showFields(row) {
   const [action, folder, target] = ["then", "folder", "target"].map((name) => row.querySelector(`[name^=${name}]`));
   if (action) {
-    const label = action.value === "file" && folder.value ? undefined : targetLabels[action.value];
+    const label = action.value === "file" && folder.value ? undefined : row.dataset[targetLabels[action.value]];
     folder.parentElement.hidden = action.value !== "file";
     target.parentElement.hidden = !label;
     target.previousElementSibling.textContent = label ?? "";

@@ -21,4 +21,8 @@ internal static class PageText
     /// <inheritdoc cref="Language.Plural"/>
     public static string Plural(long count, string one, string many, params object?[] values) =>
         PageLanguage.Plural(count, one, many, values);
+
+    /// <summary>Translates the fixed choices of a list. A field shows its options as they are.</summary>
+    public static IEnumerable<(string, string)> Translated(IEnumerable<(string Value, string Text)> options) =>
+        options.Select(static option => (option.Value, T(option.Text)));
 }

@@ -77,7 +77,7 @@ internal static class Navigation
         new("System", "My account", "user", caller => !IsUser(caller),
             [new("Password", "/account/password"), new("Second factor", "/account/second-factor")]),
 
-        new("Mailbox", "Overview", "mail", "/user", IsUser),
+        new("Mailbox", "Overview", "mail", IsUser, [new("Summary", "/user"), new("Language", "/user/language")]),
         new("Mailbox", "Forwarding", "forward", "/user/forwarding", IsUser),
         new("Mailbox", "Filters", "filter", "/user/filters", IsUser),
         new("Mailbox", "Out of office", "calendar", "/user/reply", IsUser),
@@ -104,6 +104,7 @@ internal static class Navigation
         [
             new("Summary", ""),
             new("Client settings", "/clients"),
+            new("Language", "/language"),
             new("Shares", "/sharing"),
             new("Received shares", "/sharing/received"),
             new("Shared mailbox", "/members", Permission.ReadTenant),
@@ -168,6 +169,7 @@ internal static class Navigation
             new("Junk learning", "/junk-learning"),
             new("Filters", "/filters"),
             new("Trace subjects", "/trace"),
+            new("Language", "/language"),
         ]),
         new("Security",
         [

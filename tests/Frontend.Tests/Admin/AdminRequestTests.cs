@@ -28,6 +28,8 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", $"users/{Ann}/collections/calendars", """{"displayName":"Work","name":"w","color":"#336699"}"""),
         ("PUT", $"users/{Ann}/reply", """{"text":"x","subject":"x","from":"2026-01-01T00:00:00Z","until":null}"""),
         ("PATCH", $"users/{Ann}/reply", """{"enabled":false}"""),
+        ("PUT", $"users/{Ann}/language", """{"language":"en"}"""),
+        ("PUT", "tenants/t/language", """{"language":"en"}"""),
         ("PUT", $"users/{Ann}/name", """{"name":"Ann Lee"}"""),
         ("POST", "shared-mailboxes", """{"address":"team@json.test","name":"Team"}"""),
         ("PATCH", "shared-mailboxes/team@json.test", """{"copySent":true}"""),

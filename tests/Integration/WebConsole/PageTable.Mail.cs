@@ -92,6 +92,8 @@ internal static partial class PageTable
         {
             Prepare = ConsoleMail.DeliverAndDeleteAsync,
         },
+        new("/user/language?address={user}", Who.LoggedIn, new FormRow("save", Who.Owners, "language=")),
+        new("/tenant/language?tenant={tenant}", Who.Staff, new FormRow("save", Who.Admins, "language=en")),
         new("/user/logins?address={user}", Who.LoggedIn),
         new("/user/clients?address={user}", Who.LoggedIn),
     ];

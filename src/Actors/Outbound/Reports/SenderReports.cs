@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using MailCluster.Actors.Accounts;
@@ -124,16 +125,8 @@ public sealed class SenderReports(
             return SpoolPlan.None;
         }
 
-        // A sender at another server is no customer of the provider, and gets English.
-        var reader = Owners is not null && to.Mailboxes is [var mailbox, ..] ? await Owners.FindAsync(mailbox) : null;
-        var (body, mail) = (bodies.NextId(), reader is null ? SystemMail.Plain : Mail);
-        var report = DeliveryReport.Write(
-            mail, mail.LanguageOf(reader), await MessageAsync(first, ReturnedOctetsMax), due, body, now);
-        if (report.Octets.Length > BodyLayout.HeadOctetsMax)
-        {
-            report = DeliveryReport.Write(
-                mail, mail.LanguageOf(reader), await MessageAsync(first, ReturnedOctetsMin), due, body, now);
-        }
+        var body = bodies.NextId();
+        var report = await ReportAsync(first, to, due, body, now);
 
         // A DSN quotes the header, so it needs the same protection as the message (RFC 8689 §5).
         return MailOf(report, body, to, now, origin, (first.Remote?.Marks ?? SpoolMarks.None) & SpoolMarks.RequiresTls);
@@ -209,6 +202,25 @@ public sealed class SenderReports(
         return await routes.Directory.ResolveAsync(
             AddressName.Postmaster, isBare ? null : RecipientRoutes.PathOf(row.Envelope.Sender)?.Domain,
             ProvedSender.Nobody, CancellationToken.None);
+    }
+
+    private async ValueTask<WrittenMessage> ReportAsync(
+        SpoolRow row, RecipientVerdict.Local to, ImmutableArray<ReportedRecipient> due, BodyId body, DateTimeOffset now)
+    {
+        // A sender at another server is no customer of the provider, and gets English.
+        var reader = Owners is not null && to.Mailboxes is [var mailbox, ..] ? await Owners.FindAsync(mailbox) : null;
+        var mail = reader is null ? SystemMail.Plain : Mail;
+        var language = mail.LanguageOf(reader);
+        var report = DeliveryReport.Write(mail, language, await MessageAsync(row, ReturnedOctetsMax), due, body, now);
+        if (report.Octets.Length <= BodyLayout.HeadOctetsMax)
+        {
+            return report;
+        }
+
+        // An encoded translation for many recipients can be too large by itself.
+        var cut = await MessageAsync(row, ReturnedOctetsMin);
+        report = DeliveryReport.Write(mail, language, cut, due, body, now);
+        return report.Octets.Length <= BodyLayout.HeadOctetsMax ? report : DeliveryReport.Write(cut, due, body, now);
     }
 
     /// <summary>A DSN counts against the user or tenant that has received, forwarded or sent the copy.</summary>

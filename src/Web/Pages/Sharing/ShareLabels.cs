@@ -1,5 +1,6 @@
 using MailCluster.Admin.Shares;
 using MailCluster.Shared.Sharing;
+using static MailCluster.Web.Hosting.PageText;
 
 namespace MailCluster.Web.Pages.Sharing;
 
@@ -20,15 +21,15 @@ internal static class ShareLabels
 
     public static string Kind(string kind) => kind switch
     {
-        ShareText.Folder => "Folder",
-        ShareText.Calendar => "Calendar",
-        _ => "Address book",
+        ShareText.Folder => T("Folder"),
+        ShareText.Calendar => T("Calendar"),
+        _ => T("Address book"),
     };
 
     public static string Grantee(string identifier) =>
-        identifier.Equals(Shared.Sharing.Grantee.Anyone, StringComparison.OrdinalIgnoreCase) ? "all users"
+        identifier.Equals(Shared.Sharing.Grantee.Anyone, StringComparison.OrdinalIgnoreCase) ? T("all users")
         : identifier is [Shared.Sharing.Grantee.GroupMark, .. var name] && !name.Contains('@', StringComparison.Ordinal)
-            ? $"{name} (group)"
+            ? T("{name} (group)", name)
         : identifier;
 
     public static string Choice(GranteeChoice choice) =>
@@ -36,19 +37,19 @@ internal static class ShareLabels
 
     public static string Access(string? level, string rights) => level switch
     {
-        ShareText.Busy => "Busy times only",
-        ShareText.Read => "Read",
-        ShareText.Write => "Read and write",
+        ShareText.Busy => T("Busy times only"),
+        ShareText.Read => T("Read"),
+        ShareText.Write => T("Read and write"),
         _ => InWords(RightsText.TryParse(rights, out var parsed) ? parsed : AccessRights.None),
     };
 
     public static string Membership(bool reads, bool writes, bool sends) => (reads, writes, sends) switch
     {
-        (_, true, true) => "Read, write and send",
-        (_, true, false) => "Read and write",
-        (true, false, true) => "Read and send",
-        (true, false, false) => "Read",
-        _ => "Send",
+        (_, true, true) => T("Read, write and send"),
+        (_, true, false) => T("Read and write"),
+        (true, false, true) => T("Read and send"),
+        (true, false, false) => T("Read"),
+        _ => T("Send"),
     };
 
     /// <summary>Names the highest level that the rights include, and then the rest. "p" allows nothing.</summary>
@@ -56,7 +57,7 @@ internal static class ShareLabels
     {
         if (!rights.Has(AccessRights.Lookup))
         {
-            return "No effect without the right to see the folder";
+            return T("No effect without the right to see the folder");
         }
 
         rights |= AccessRights.Post;
@@ -65,6 +66,7 @@ internal static class ShareLabels
             : rights.Has(AccessRights.Reader) ? (AccessRights.Reader, "Read")
             : (AccessRights.Lookup, "See the folder's name");
         return string.Join(
-            ", ", RightNames.Where(one => (rights & ~level).Has(one.Rights)).Select(one => one.Text).Prepend(text));
+            ", ",
+            RightNames.Where(one => (rights & ~level).Has(one.Rights)).Select(one => T(one.Text)).Prepend(T(text)));
     }
 }

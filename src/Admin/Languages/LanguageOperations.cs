@@ -1,0 +1,61 @@
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Translations;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores;
+
+namespace MailCluster.Admin.Languages;
+
+/// <summary>
+/// Manages the languages of users and tenants. A choice is accepted during an upgrade too, because an older node merely
+/// goes on writing English.
+/// </summary>
+internal sealed class LanguageOperations(
+    CallerDirectory lookup, LanguageStore store, SystemMail mail, MailboxQuotas quotas)
+{
+    public Task<Outcome<LanguageView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ReadMailbox, address, cancel)
+            .SelectAsync(user => ViewOf(user.Language, user.TenantLanguage));
+
+    public Task<Outcome<LanguageView>> FindTenantAsync(Caller caller, string name, CancellationToken cancel) =>
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancel)
+            .RunAsync<LanguageView>(async tenant => ViewOf(await store.FindAsync(tenant.Id, cancel), null));
+
+    public Task<Refusal?> SetUserAsync(Caller caller, string address, string language, CancellationToken cancel) =>
+        lookup.User(caller, Permission.ChangeMailbox, address, cancel).Validate(() => Check(language))
+        .RunAsync(async user =>
+        {
+            var tag = mail.Languages.Find(language)?.Tag;
+            if (tag == user.Language)
+            {
+                return null;
+            }
+
+            using var audit = caller.Audit("user.language", user).Set("language", user.Language, tag);
+            var change = await store.SetAsync(user, tag, cancel);
+            quotas.Forget(user.Id.Mailbox);
+            return Refusal.From(change, "user", address);
+        });
+
+    public Task<Refusal?> SetTenantAsync(Caller caller, string name, string language, CancellationToken cancel) =>
+        lookup.Tenant(caller, Permission.ChangeTenant, name, cancel).Validate(() => Check(language))
+        .RunAsync(async tenant =>
+        {
+            var (old, tag) = (await store.FindAsync(tenant.Id, cancel), mail.Languages.Find(language)?.Tag);
+            if (tag == old)
+            {
+                return null;
+            }
+
+            using var audit = caller.Audit("tenant.language", tenant.Id, tenant.Name).Set("language", old, tag);
+            return Refusal.From(await store.SetAsync(tenant.Id, tag, cancel), "tenant", name);
+        });
+
+    private Refusal? Check(string language) => language is "" || mail.Languages.Find(language) is not null ? null
+        : Refusal.Invalid(
+            "The language",
+            $"Use one of these languages: {string.Join(", ", mail.Languages.All.Select(static each => each.Tag))}.");
+
+    private LanguageView ViewOf(string? own, string? inherited) => new(
+        own ?? "", mail.Languages.Choose(own, inherited).Tag,
+        [.. mail.Languages.All.Select(static each => new LanguageOption(each.Tag, each.Name))]);
+}

@@ -1,0 +1,32 @@
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>Stores the languages of users and tenants. Delivery and logins read them with the account.</summary>
+internal sealed class LanguageStore(ISqlEngine engine)
+{
+    public ValueTask<string?> FindAsync(TenantId tenant, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.FindAsync(
+            "SELECT language FROM tenant WHERE id = $1 AND language IS NOT NULL", static row => row.Text(0),
+            tenant.Value),
+        cancellationToken);
+
+    public Task<DirectoryChange> SetAsync(TenantId tenant, string? tag, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant, limits: true),
+            session => session.ChangeRowAsync("UPDATE tenant SET language = $2 WHERE id = $1", tenant.Value, tag),
+            cancellationToken);
+
+    /// <remarks>
+    /// The cached limits have the language too, but a user must not be able to drop those of the whole host. Another
+    /// node renews them when it next looks the address up, or after <see cref="ChangeTopic.CacheLifetime"/>.
+    /// </remarks>
+    public Task<DirectoryChange> SetAsync(AccountRecord user, string? tag, CancellationToken cancellationToken) =>
+        engine.ChangeAsync(
+            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            session => session.ChangeRowAsync(
+                "UPDATE account SET language = $3 WHERE id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value,
+                tag),
+            cancellationToken);
+}

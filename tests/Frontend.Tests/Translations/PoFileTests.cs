@@ -1,0 +1,191 @@
+using System.Text;
+using MailCluster.Actors.Translations;
+using MailCluster.Admin.Languages;
+using MailCluster.Shared.Translations;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Translations;
+
+public sealed class PoFileTests : IDisposable
+{
+    private const string Polish =
+        """
+        msgid ""
+        msgstr "Content-Type: text/plain; charset=ISO-8859-2\n"
+        "Plural-Forms: nplurals=3; plural=(n==1 ? 0 : n%10>=2 && n%10<=4 && (n%100<10 "
+        "|| n%100>=20) ? 1 : 2);\n"
+
+        #, fuzzy, python-brace-format
+        #| msgid "Log out"
+        msgid "Log in"
+        msgstr "Wyloguj"
+
+        #, fuzzy
+        #~ msgid "Old"
+        #~ msgstr "Stary"
+
+        msgid "Pass"
+        "word"
+        msgstr "Hasło \"#1\""
+
+        msgctxt "other"
+        msgid "Password"
+        msgstr "Inne"
+
+        msgid "Save"
+        msgstr ""
+
+        msgid "{count} device"
+        msgid_plural "{count} devices"
+        msgstr[0] "jedno"
+        msgstr[1] "{count} urządzenia"
+        msgstr[2] "{count} urządzeń"
+        """;
+
+    private const string Valid = "msgid \"Save\"\nmsgstr \"Enregistrer\"\n";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
+
+    [Theory]
+    [InlineData("utf-8", false, "\n")]
+    [InlineData("utf-8", true, "\r\n")]
+    [InlineData("utf-16", true, "\r\n")]
+    [InlineData("utf-16BE", false, "\r")]
+    [InlineData("iso-8859-2", false, " \n\t")]
+    public void A_file_is_read_as_editors_save_it(string charset, bool hasMark, string lineEnd)
+    {
+        var encoding = CodePagesEncodingProvider.Instance.GetEncoding(charset) ?? Encoding.GetEncoding(charset);
+        var catalog = Add("pl_PL.PO", (hasMark ? "\uFEFF" : "") + Polish.ReplaceLineEndings(lineEnd), encoding);
+
+        var polish = catalog.Choose("pl");
+
+        Assert.Empty(catalog.Problems);
+        Assert.Equal(
+            ["Hasło \"#1\"", "Log in", "Old", "Save"],
+            ((string[])["Password", "Log in", "Old", "Save"]).Select(text => polish.Text(text)));
+        Assert.Equal(
+            ["0 urządzeń", "jedno", "12 urządzeń", "22 urządzenia"],
+            ((int[])[0, 1, 12, 22]).Select(count => polish.Plural(count, "{count} device", "{count} devices")));
+    }
+
+    [Theory]
+    [InlineData("msgid \"a\"\nmsgstr \"open", "4: The line must be")]
+    [InlineData("msgid \"a\"\nmsgstr \"an \"inner\" quote\"", "4: The line must be")]
+    [InlineData("msgid \"a\"\nmsgstr \"l\\'a\"", "4: The line must be")]
+    [InlineData("msgid \"a\"\nmsgid \"b\"", "4: This line must begin with msgstr.")]
+    [InlineData("msgid \"a\"", "3: A msgstr must follow")]
+    [InlineData("msgid \"a\"\nmsgstr \"été\"", "4: The line is neither in UTF-8")]
+    [InlineData(Valid, "3: Line 1 has the same msgid.")]
+    public void A_broken_file_names_its_line_and_English_is_used(string rest, string problem)
+    {
+        var catalog = Add("fr.po", Valid + rest, Encoding.Latin1);
+
+        Assert.Contains($"fr.po:{problem}", Assert.Single(catalog.Problems), StringComparison.Ordinal);
+        Assert.Equal("Save", catalog.Choose("fr").Text("Save"));
+    }
+
+    [Theory]
+    [InlineData("Delete {name}?", "Effacer {nom} ?", "The English text has no placeholder {nom}.")]
+    [InlineData("Delete {name}?", "Effacer %s ?", "The placeholder {name} is missing.")]
+    [InlineData("Please [log in].", "Entrez.", "Put the words of the link")]
+    [InlineData("1,234.5", "1", "Change only the separators")]
+    public void A_wrong_entry_names_its_line_and_the_others_are_used(string id, string text, string problem)
+    {
+        var catalog = Add("fr.po", $"{Valid}msgid \"{id}\"\nmsgstr \"{text}\"");
+
+        Assert.Contains($"fr.po:4: {problem}", Assert.Single(catalog.Problems), StringComparison.Ordinal);
+        Assert.Equal((id, "Enregistrer"), (catalog.Choose("fr").Text(id), catalog.Choose("fr").Text("Save")));
+    }
+
+    [Theory]
+    [InlineData("nplurals=INTEGER; plural=EXPRESSION;")]
+    [InlineData("nplurals=2; plural=n;")]
+    [InlineData("nplurals=2; plural=(n > 1;")]
+    [InlineData("nplurals=2; plural=n ? 1;")]
+    public void A_malformed_plural_rule_is_refused(string header) => Assert.Null(PluralRule.Parse(header));
+
+    [Fact]
+    public void A_file_that_is_cut_or_lacks_any_character_throws_nothing() => Assert.All(
+        Enumerable.Range(0, Polish.Length).SelectMany(static at => (string[])[Polish[..at], Polish.Remove(at, 1)]),
+        static text =>
+        {
+            var entries = Translation.Read(
+                PoFile.Parse(Encoding.UTF8.GetBytes(text)), static problem => Assert.InRange(problem.Line, 1, 30));
+            Assert.NotEmpty(new Language("pl", entries).Plural(5, "{count} device", "{count} devices"));
+        });
+
+    [Fact]
+    public void A_hosts_file_replaces_single_texts_and_a_region_falls_back_to_its_language()
+    {
+        _ = Add("de_DE.po", "msgid \"Save\"\nmsgstr \"Sichern\"");
+        _ = Add("de_CH.po", "msgid \"Size\"\nmsgstr \"Grösse\"");
+        _ = Add("pt-br.po", Valid);
+        var catalog = Add("french.po", Valid);
+
+        Assert.Equal(
+            ["Sichern Größe", "Sichern Grösse"],
+            ((string[])["de-AT", "DE-ch"]).Select(catalog.Find).Select(x => $"{x!.Text("Save")} {x.Text("Size")}"));
+        Assert.Equal("pt-BR", catalog.Choose(null, "*", "ja", "pt", "de").Tag);
+        Assert.Contains("french.po: Name the file", Assert.Single(catalog.Problems), StringComparison.Ordinal);
+        Assert.Equal(2, new LanguageCatalog("fr", Path.Combine(_folder.FullName, "missing")).Problems.Count);
+    }
+
+    [Theory]
+    [InlineData("There is no folder Save.", "Der Ordner Save existiert nicht.")]
+    [InlineData("There is no folder Dr. {name}.", "Der Ordner Dr. {name} existiert nicht.")]
+    [InlineData("There is no rule 7. Try again.", "Die Regel 7 existiert nicht. Versuchen Sie es erneut.")]
+    [InlineData("It is new. Try again.", "It is new. Versuchen Sie es erneut.")]
+    public void A_finished_message_is_translated_and_keeps_its_values(string english, string german) =>
+        Assert.Equal(german, new LanguageCatalog("de").Choose().Message(english));
+
+    [Fact]
+    public void A_translation_adds_no_header_line_and_the_mail_names_the_provider()
+    {
+        var catalog = Add("fr.po", "msgid \"Save\"\nmsgstr \"Été\\r\\nBcc: eve@far.test\"");
+        var (mail, french) = (new SystemMail(catalog, new("Müller, Söhne", "https://web.test")), catalog.Choose("fr"));
+
+        var written = mail.Write(french, "p@a.test", "ann@a.test", french.Text("Save"), ["é"], new(1), default);
+
+        using var stream = new MemoryStream(written.Octets);
+        using var message = MimeKit.MimeMessage.Load(stream, TestContext.Current.CancellationToken);
+        Assert.True(Ascii.IsValid(written.Octets));
+        Assert.Equal(("Été Bcc: eve@far.test", 0), (message.Subject, message.Bcc.Count));
+        Assert.Equal("Müller, Söhne", Assert.Single(message.From).Name);
+        Assert.Equal(
+            "é\n\n-- \nMüller, Söhne\nWebmail: https://web.test\n", message.TextBody!.ReplaceLineEndings("\n"));
+    }
+
+    [Fact]
+    public void The_built_in_German_has_no_fault_and_no_empty_entry() => Assert.Equal(
+        LanguageCatalog.German.Entries.Count - 1,
+        Translation.Read(LanguageCatalog.German, static problem => Assert.Fail($"{problem}")).Count);
+
+    [Fact]
+    public async Task The_template_can_be_translated_and_the_check_names_a_broken_line()
+    {
+        var (template, path) = (await RunAsync(0, "template"), Path.Combine(_folder.FullName, "fr.po"));
+        var text = template.Replace("msgid \"Save\"\nmsgstr \"\"\n", Valid, StringComparison.Ordinal);
+
+        Assert.Equal("Enregistrer", Add("fr.po", text).Choose("fr").Text("Save"));
+        Assert.StartsWith("1 of ", await RunAsync(0, "check", path), StringComparison.Ordinal);
+        _ = Add("fr.po", $"\nmsgstr\n{text}");
+        Assert.StartsWith($"{path}:2: ", await RunAsync(1, "check", path), StringComparison.Ordinal);
+
+        static async Task<string> RunAsync(int exitCode, params string[] arguments)
+        {
+            await using var output = new StringWriter();
+            var command = LanguageCommands.Make(new(TextReader.Null, output, output, isInteractive: false));
+            Assert.Equal(
+                exitCode, await command.Parse(arguments).InvokeAsync(null, TestContext.Current.CancellationToken));
+            return output.ToString();
+        }
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private LanguageCatalog Add(string name, string text, Encoding? encoding = null)
+    {
+        File.WriteAllBytes(Path.Combine(_folder.FullName, name), (encoding ?? Encoding.UTF8).GetBytes(text));
+        return new(folder: _folder.FullName);
+    }
+}
