@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 
@@ -81,17 +82,18 @@ internal static class OnboardingCommands
         var login = new Argument<string>("administrator") { Description = "The login name of its administrator" };
         var storage = new Option<string?>("--total-storage") { Description = "Limits all mailboxes together" };
         var users = new Option<string?>("--max-users") { Description = "Limits the number of users" };
+        var plan = PlanCommand.PlanOption();
         var json = JsonOption.ForObject(terminal);
         var command = new Command("setup", "Adds a tenant with a domain, and invites its administrator")
         {
-            name, domain, login, storage, users, json,
+            name, domain, login, storage, users, plan, json,
         };
         command.SetExamples("tenant setup 'Example Ltd' example.test it@example.test --max-users 25");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var customer = new NewCustomer(
                 arguments.GetRequiredValue(name), arguments.GetRequiredValue(domain), arguments.GetRequiredValue(login),
-                null, arguments.GetValue(storage), arguments.GetValue(users));
+                null, arguments.GetValue(storage), arguments.GetValue(users), Plan: arguments.GetValue(plan));
             var added = await client.PostAsync(
                 "customers", customer, OnboardingJson.Default.NewCustomer, OnboardingJson.Default.CustomerView,
                 cancellationToken);

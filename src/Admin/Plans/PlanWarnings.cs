@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mailboxes;
@@ -62,7 +63,16 @@ internal sealed class PlanWarnings(ExcessSearch search)
         Caller caller, ExcessKind kind, string title, string column, object key, CancellationToken cancel)
     {
         var isSize = kind == ExcessKind.Storage || kind == ExcessKind.Quota;
-        var found = await search.FindAsync(kind, column, key, NameList.RowsToRead, cancel);
+        ImmutableArray<Excess> found = [];
+        try
+        {
+            found = await search.FindAsync(kind, column, key, NameList.RowsToRead, cancel);
+        }
+        catch (StoreUnavailableException)
+        {
+            caller.Warn($"The change was saved, but the search for what exceeds the {title} failed.");
+        }
+
         string[] names =
             [.. from one in found where !one.IsCutOff select $"{one.Name} ({Text(one.Used)} of {Text(one.Limit)})"];
         caller.Warn(names is [] ? null : $"Over the {title}: {NameList.Write(names)}. Nothing was deleted, but "

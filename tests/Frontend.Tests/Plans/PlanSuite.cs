@@ -145,6 +145,18 @@ public abstract class PlanSuite(SignOnNode node)
         Has(await node.OkAsync($"tenant show {d}"), $"Plan\t{d}");
     }
 
+    [Fact]
+    public async Task A_new_customer_gets_its_plan_or_is_not_added()
+    {
+        var d = node.NewName();
+        await node.RefusedAsync($"There is no plan {d}", $"tenant setup {d} {d} it@{d} --plan {d}");
+        await node.OkAsync($"plan set {d} --max-domains 1");
+
+        await node.OkAsync($"tenant setup {d} {d} it@{d} --plan {d}");
+
+        Has(await node.OkAsync($"tenant show {d}"), "Domains\t1 of 1");
+    }
+
     [Theory]
     [InlineData("plan set none", "The name")]
     [InlineData("plan set a=b", "The name")]
