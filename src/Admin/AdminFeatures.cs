@@ -44,6 +44,7 @@ using MailCluster.Admin.Provisioning;
 using MailCluster.Admin.Quarantine;
 using MailCluster.Admin.Queue;
 using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Recovery;
 using MailCluster.Admin.References;
 using MailCluster.Admin.Relays;
 using MailCluster.Admin.Reload;
@@ -208,6 +209,9 @@ internal static class AdminFeatures
             () => ProviderJson.Default, ProviderCommand.AddTo),
         new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(Storage.Stores.SecondFactorStore)],
             SecondFactorEndpoints.Map, () => SecondFactorJson.Default, SecondFactorCommand.AddTo),
+        new([typeof(RecoveryOperations), typeof(PasswordResets), typeof(MailedInvitations), typeof(LoginLinks),
+                typeof(LinkRules), typeof(AccountMail), typeof(RecoveryMetrics), typeof(RecoveryStore),
+                typeof(AccountLinkStore)], RecoveryEndpoints.Map, () => RecoveryJson.Default, RecoveryCommand.AddTo),
         new([typeof(AuditOperations)], AuditEndpoints.Map, () => AuditJson.Default, AuditCommand.AddTo),
         new([typeof(ActivityOperations)], ActivityEndpoints.Map, () => ActivityJson.Default, ActivityCommand.AddTo),
         new([typeof(SearchOperations), typeof(DirectorySearch)], SearchEndpoints.Map, () => SearchJson.Default,

@@ -28,6 +28,7 @@ internal static class AccountServices
             Iterations = options.Accounts.ScramIterations,
             AdministratorIterations =
                 Math.Max(options.Accounts.AdministratorIterations, options.Accounts.ScramIterations),
+            LinkMailsPerDayMax = options.Accounts.MaxLinkMailsPerDay,
             Realms = options.Accounts.RealmMap,
             NameLifetime = ChangeTopic.CacheLifetime,
             ForwardsElsewhere = true,

@@ -89,6 +89,7 @@ internal sealed class Node(
         _ = app.Services.GetRequiredService<AcmeMetrics>();
         _ = app.Services.GetRequiredService<JobRunner>();
         _ = app.Services.GetRequiredService<Storage.Bodies.BodyStorage>();
+        _ = app.Services.GetRequiredService<MailCluster.Admin.Recovery.RecoveryMetrics>();
         _ = app.Services.GetRequiredService<DirectoryMetrics>();
         _ = app.Services.GetRequiredService<ProviderMetrics>();
         if (cluster is null)

@@ -66,6 +66,9 @@ public sealed record AccountOptions
     /// </summary>
     public int Iterations { get; init; } = 4096;
 
+    /// <summary>The limit of one tenant in <see cref="Shared.Sending.AccountMailLimits"/>.</summary>
+    internal int LinkMailsPerDayMax { get; init; } = 500;
+
     /// <summary>The count for administrators, who never use SCRAM. OWASP asks for 600,000.</summary>
     internal int AdministratorIterations { get; init; } = 600_000;
 

@@ -179,7 +179,13 @@ internal sealed class SenderStatusCheck(AccountDirectory directory, MailboxOwner
         }
 
         var isReport = row.Envelope.Origin?.Kind == OriginKind.Report && !route.IsForward;
-        var id = route.User == default && charge.IsBudget ? charge.User : route.User;
+        var isAccountMail = charge.Kind == ChargeKind.AccountMail;
+        if (isAccountMail && await owners.IsSuspendedAsync(charge.Tenant))
+        {
+            return Suspended;
+        }
+
+        var id = route.User == default && (charge.IsBudget || isAccountMail) ? charge.User : route.User;
         if (id != default && await owners.FindAsync(id.Mailbox) is { } user)
         {
             return user.Suspended ? Suspended : null;

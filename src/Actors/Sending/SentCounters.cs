@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
 using MailCluster.Shared;
 
 namespace MailCluster.Actors.Sending;
@@ -19,6 +22,10 @@ internal static class SentCounters
 
     /// <summary>The recipients that count against any budget of a tenant.</summary>
     public static AccountId BudgetsOf(TenantId tenant) => Id(19, tenant.Value);
+
+    /// <summary>The messages that count against one of the <see cref="Shared.Sending.AccountMailLimits"/>.</summary>
+    public static AccountId AccountMailOf(string key) =>
+        Id(30, BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(key))) >>> 6);
 
     public static AccountId HeldNoticesOf(AccountId user) => Id(20, user.Value);
 

@@ -14,7 +14,7 @@ internal static class CommandOverview
         ("Sharing", ["shared-mailbox", "share", "master-login"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit", "complaint", "webhook"]),
-        ("Administrators", ["admin", "token", "second-factor", "sso", "password-rule"]),
+        ("Administrators", ["admin", "token", "second-factor", "recovery", "sso", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key", "passwords"]),
         ("Tools", ["conformance", "load", "language", "version", "licenses", "completion"]),
     ];

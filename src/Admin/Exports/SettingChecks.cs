@@ -52,7 +52,7 @@ internal static class SettingChecks
             FileSettings.Scripts => SieveScript.IsName(row["name"]),
             FileSettings.AliasTargets => RecipientRoutes.PathOf(row["target"]) is not null
                 && (!row.TryGetValue("local_part", out var alias) || MailAddressText.LocalPartFault(alias) is null),
-            "send_as" => MailAddressText.TrySplit(row["address"], out _, out _, out _),
+            "send_as" or "recovery_address" => MailAddressText.TrySplit(row["address"], out _, out _, out _),
             "account_sending" => IsSending(SendingLevel.User, row["name"], row["value"]),
             "tenant_sending" => IsSending(SendingLevel.Tenant, row["name"], row["value"]),
             "domain_setting" => IsOfDomain(row["name"], row["value"])

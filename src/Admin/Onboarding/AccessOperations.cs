@@ -73,7 +73,7 @@ internal sealed class AccessOperations(
     private static Refusal? RequireStaff(Caller caller) =>
         caller.Require(Permission.ReadTenant) ?? caller.Require(Permission.ResetPassword);
 
-    private static string? ObstacleOf(Caller caller, AccountRecord user) =>
+    public static string? ObstacleOf(Caller caller, AccountRecord user) =>
         caller.RequireForCredentials(user) is { } refusal ? refusal.Detail
         : user.IsShared ? "A shared mailbox has no password. Its members open it with their own."
         : user.DirectoryKey is not null ? "The password is kept in a directory."

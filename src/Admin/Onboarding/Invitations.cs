@@ -4,6 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Onboarding;
@@ -28,10 +29,10 @@ internal sealed class Invitations(
     public Refusal? RequireConsole() => endpoints.WebOrigin is not null ? null : Refusal.Conflict(
         "There is no console", "People choose their password in the console. Add a listener to Web.Bindings first.");
 
-    public (string Link, byte[] Hash) NewLink()
+    public (string Link, byte[] Hash) NewLink(string page = "invitation")
     {
         var code = RandomNumberGenerator.GetHexString(CodeLength, lowercase: true);
-        return ($"{endpoints.WebOrigin}/console/invitation?code={code}", HashOf(code));
+        return ($"{endpoints.WebOrigin}/console/{page}?code={code}", HashOf(code));
     }
 
     /// <summary>A link does not outlast the token that made it.</summary>
@@ -57,18 +58,30 @@ internal sealed class Invitations(
         }
 
         var caller = login.Caller with { Source = source };
+        var hashed = await HashAsync(caller, person, password, cancellationToken);
+        if (hashed.Value is not { } keys)
+        {
+            return hashed.Refusal!;
+        }
+
+        using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
+        return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
+            && await authenticator.FindAsync(person.LoginId, cancellationToken) is { } renewed ? renewed : s_invalid;
+    }
+
+    /// <summary>Checks and hashes the password that the holder of a link has chosen.</summary>
+    public async Task<Outcome<ScramKeys>> HashAsync(
+        Caller caller, Invitee person, string password, CancellationToken cancellationToken)
+    {
         if ((await rule.CheckAsync(caller, person.Name, password, cancellationToken)
             ?? Administrators.AdministratorOperations.Check(password)) is { } weak)
         {
             return weak;
         }
 
-        var keys = person.User is null ? await hasher.HashForAdministratorAsync(caller, password, cancellationToken)
+        return person.User is null ? await hasher.HashForAdministratorAsync(caller, password, cancellationToken)
             : await hasher.HashAsync(caller, person.User, password, cancellationToken);
-        using var audit = new AuditScope(caller.Actor, "invitation.accept", person.Tenant, person.Name, caller.Account);
-        return await store.AcceptAsync(person, HashOf(code), keys, cancellationToken) == DirectoryChange.Done
-            && await authenticator.FindAsync(person.LoginId, cancellationToken) is { } renewed ? renewed : s_invalid;
     }
 
-    private static byte[] HashOf(string code) => SHA256.HashData(Encoding.UTF8.GetBytes(code));
+    public static byte[] HashOf(string code) => SHA256.HashData(Encoding.UTF8.GetBytes(code));
 }

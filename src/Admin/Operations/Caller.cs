@@ -155,6 +155,10 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     public AuditScope Audit(string action, AccountRecord user) =>
         new(Actor, action, user.Tenant, user.Address, user.Id);
 
+    /// <inheritdoc cref="Audit(string, TenantId?, string)"/>
+    public AuditScope Audit(string action, Invitee person) =>
+        new(Actor, action, person.Tenant, person.Name, person.User?.Id);
+
     private static Refusal Locked(string detail) => Refusal.Forbidden(detail) with { Code = ErrorCodes.Locked };
 
     private Refusal? RefuseLockout(bool isOwn) => !isOwn ? null

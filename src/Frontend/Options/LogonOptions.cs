@@ -49,6 +49,8 @@ public sealed record LogonOptions(
 
     internal int AdministratorIterations { get; init; } = 600_000;
 
+    internal int MaxLinkMailsPerDay { get; init; } = 500;
+
     internal static LogonOptions Read(OptionReader reader)
     {
         var options = new LogonOptions(
@@ -77,6 +79,9 @@ public sealed record LogonOptions(
             AdministratorIterations = reader.Number("AdministratorIterations", 600_000, 4096, 10_000_000,
                 "The number of PBKDF2 iterations for administrators' passwords, unless ScramIterations is higher. A "
                 + "login raises a lower stored count."),
+            MaxLinkMailsPerDay = reader.Number("MaxLinkMailsPerDay", 500, 1, 1_000_000,
+                "How many password reset links are mailed for one tenant in 24 hours. Invitations and confirmations "
+                + "of recovery addresses each have the same limit."),
             MaxLogonFailuresPerSource = reader.Limit("MaxLogonFailuresPerSource", 100, 1, 1_000_000,
                 "The maximum number of failed logins from one IP address within LogonFailureWindow, across all "
                 + "connections and protocols. Further logins from that address get a temporary failure. The default "

@@ -39,6 +39,9 @@ internal enum ChargeKind
 
     /// <summary>The forwarding budget applies when the copy is sent. Above it, the copy is dropped.</summary>
     BudgetOrDrop,
+
+    /// <summary>The <see cref="AccountMailLimits"/> apply. Above them, the message is not queued.</summary>
+    AccountMail,
 }
 
 /// <summary>Says whose limit a copy uses, and whose suspension stops it (invariant I13).</summary>
@@ -80,8 +83,8 @@ internal sealed record Clearance
     {
         var signature = origin.OwnsAuthor ? SignatureKind.Author : SignatureKind.Envelope;
 
-        // A DSN is queued under a tenant, but its From address is the postmaster of this server.
-        var signer = origin.Kind == OriginKind.Report ? default : origin.Tenant;
+        // A tenant causes a DSN or account mail, but its From address is the postmaster of this server.
+        var signer = origin.Kind is OriginKind.Report or OriginKind.Account ? default : origin.Tenant;
         var own = ChargeOf(origin);
         var isFromInside = origin.Tenant == route.Tenant && origin.Tenant == queue;
         switch (route.Kind)
@@ -131,6 +134,7 @@ internal sealed record Clearance
     private static Charge ChargeOf(MailOrigin origin) => origin.Kind switch
     {
         OriginKind.User => new(ChargeKind.OwnLimit, origin.Tenant, origin.User),
+        OriginKind.Account => new(ChargeKind.AccountMail, origin.Tenant, origin.User),
         OriginKind.Reply => new(ChargeKind.BudgetOrDrop, origin.Tenant, origin.User),
         OriginKind.Report when origin.Tenant != default => new(ChargeKind.BudgetOrDelay, origin.Tenant, origin.User),
         _ => default,

@@ -23,6 +23,9 @@ internal enum OriginKind
 
     /// <summary>This server, with a notice about a sending limit. A notice stays in its mailbox.</summary>
     Notice = 5,
+
+    /// <summary>This server, with an invitation or mail for a recovery address. It is never forwarded.</summary>
+    Account = 6,
 }
 
 /// <summary>The evidence for one sender address of a message. The numbers are stored.</summary>

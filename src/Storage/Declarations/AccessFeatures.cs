@@ -8,6 +8,8 @@ namespace MailCluster.Storage.Declarations;
 /// <summary>Declares credentials, administrators and logins.</summary>
 internal static class AccessFeatures
 {
+    private const string OfAdministrators = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)";
+
     public static readonly Feature[] All =
     [
         new(
@@ -50,7 +52,7 @@ internal static class AccessFeatures
                 ]) with
             {
                 RowsMax = AdministratorStore.PerTenantMax,
-                LoginRows = [("second_factor", "owner"), ("invitation", "owner")],
+                LoginRows = [("second_factor", "owner"), ("invitation", "owner"), ("recovery_address", "owner")],
             })
         {
             Conversion = Conversions.Administrators,
@@ -76,15 +78,9 @@ internal static class AccessFeatures
             },
             OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("has_second_factor", "it follows the factors")),
             new DeclaredTable("second_factor", OwnerKind.Tenant, "owner", null).Copied(
-                Authority.Trusted,
-                [
-                    Link(
-                        "owner", "(SELECT a.folded FROM administrator a WHERE a.id = -second_factor.owner)",
-                        "SELECT -id FROM administrator WHERE tenant = $1 AND folded = $2"),
-                    .. SecondFactor(),
-                ]) with
+                Authority.Trusted, [Administrator("second_factor"), .. SecondFactor()]) with
             {
-                Where = "owner IN (SELECT -a.id FROM administrator a WHERE a.tenant = $1)",
+                Where = OfAdministrators,
                 RowsMax = 50 * AdministratorStore.PerTenantMax,
                 FindObstacle = static (_, row) => new(WhyFactorCannotMove(row)),
             })
@@ -94,6 +90,23 @@ internal static class AccessFeatures
         new(
             "second factor requirement",
             OwnRow(OwnerKind.Tenant, Authority.Host, Number("requires_second_factor", 0, 2).Or(0))),
+        new(
+            "recovery address",
+            OfUser("recovery_address", "owner", owner: "owner").Copied(Authority.Trusted, Recovery()),
+            new DeclaredTable("recovery_address", OwnerKind.Tenant, "owner", null).Copied(
+                Authority.Trusted, [Administrator("recovery_address"), .. Recovery()]) with
+            {
+                Where = OfAdministrators,
+            },
+            OfUser("account_link", "expires", owner: "owner").Transient("the links expire soon"),
+            OfTenant("account_link").Transient("the links expire soon"))
+        {
+            Conversion = Conversions.Recovery,
+            References = [RecoveryReferences.Addresses],
+        },
+        new(
+            "ban on recovery addresses",
+            OwnRow(OwnerKind.Tenant, Authority.Host, Number("forbids_recovery", 0, 2).Or(0))),
         new(
             "single sign-on",
             OfTenant("login_provider").Copied(
@@ -169,6 +182,13 @@ internal static class AccessFeatures
 
     /// <summary>The help desk or a tenant administrator, but never an administrator of the host.</summary>
     private static DeclaredColumn TenantRole() => Number("role", 2, 3);
+
+    private static DeclaredColumn Administrator(string table) => Link(
+        "owner", $"(SELECT a.folded FROM administrator a WHERE a.id = -{table}.owner)",
+        "SELECT -id FROM administrator WHERE tenant = $1 AND folded = $2");
+
+    private static DeclaredColumn[] Recovery() =>
+        [Text("address") with { IsAddress = true }, Number("holder", 0, long.MaxValue)];
 
     private static DeclaredColumn Switches(string name) =>
         Number(name, 0, (long)Shared.Accounts.UserSwitches.All).Or(0);

@@ -47,6 +47,8 @@ internal static class Conversions
 
     public static readonly Conversion Invitations = Deletes("invitation", "Open invitations", "invitation", "owner");
 
+    public static readonly Conversion Recovery = Deletes("recovery", "Recovery addresses", "recovery_address", "owner");
+
     public static readonly Conversion Master = new(
         new ConversionRule(new("master", "Master users", "They lose the permission."), Address, "o.is_master <> 0")
         {

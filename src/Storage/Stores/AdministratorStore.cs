@@ -163,6 +163,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
             _ = await session.RunAsync(TokenStore.RemoveStopped, id).ConfigureAwait(false);
             _ = await session.RunAsync("DELETE FROM second_factor WHERE owner = $1", -id).ConfigureAwait(false);
             _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", -id).ConfigureAwait(false);
+            _ = await RecoveryStore.ForgetAsync(session, -id).ConfigureAwait(false);
             return await session.ChangeRowAsync("DELETE FROM administrator WHERE id = $1", id).ConfigureAwait(false);
         },
         cancellationToken);

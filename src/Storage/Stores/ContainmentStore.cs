@@ -37,6 +37,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
                     user.Tenant.Value, time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)
                     .ConfigureAwait(false);
+                await RecoveryStore.ForgetPersonAsync(session, user).ConfigureAwait(false);
                 var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
                 return await session.ChangeRowAsync(
                     Contain, [user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant, .. values])

@@ -67,15 +67,33 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
             DirectoryScope.OfLogin(person.LoginId), new ChangeNotice(person.User?.DomainName),
             async session =>
             {
-                var isSet = await FindAsync(session, hash).ConfigureAwait(false) is not null && (person.User is { } user
-                    ? await UserStore.TrySetKeysAsync(session, user, keys, mustChange: false).ConfigureAwait(false)
-                    : await AdministratorStore.SetKeysAsync(session, -person.LoginId, keys).ConfigureAwait(false)
-                        == DirectoryChange.Done);
-                return isSet
-                    ? await session.ChangeRowAsync("DELETE FROM invitation WHERE hash = $1", hash).ConfigureAwait(false)
-                    : DirectoryChange.NotFound;
+                if (await FindAsync(session, hash).ConfigureAwait(false) is null
+                    || !await TrySetKeysAsync(session, person, keys).ConfigureAwait(false))
+                {
+                    return DirectoryChange.NotFound;
+                }
+
+                await RecoveryStore.AdoptAsync(session, hash).ConfigureAwait(false);
+                return await session.ChangeRowAsync("DELETE FROM invitation WHERE hash = $1", hash)
+                    .ConfigureAwait(false);
             },
             cancellationToken);
+
+    public static async ValueTask<bool> TrySetKeysAsync(ISqlSession session, Invitee person, ScramKeys keys) =>
+        person.User is { } user
+            ? await UserStore.TrySetKeysAsync(session, user, keys, mustChange: false).ConfigureAwait(false)
+            : await AdministratorStore.SetKeysAsync(session, -person.LoginId, keys).ConfigureAwait(false)
+                == DirectoryChange.Done;
+
+    /// <summary>Returns the owner of a link, unless that person is suspended or has changed since.</summary>
+    public static async ValueTask<Invitee?> FindOwnerAsync(ISqlSession session, long owner, long tenant, long version)
+    {
+        var person = owner > 0
+            ? new Invitee(await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false))
+            : new Invitee(null, await AdministratorStore.FindAsync(session, -owner).ConfigureAwait(false));
+        return person is { User.Suspended: false } or { Administrator.CanLogIn: true }
+            && (person.Tenant?.Value ?? 0) == tenant && person.Version == version ? person : null;
+    }
 
     private async ValueTask<Invitee?> FindAsync(ISqlSession session, byte[] hash)
     {
@@ -87,11 +105,7 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
             return null;
         }
 
-        var person = owner > 0
-            ? new Invitee(await session.FindAccountAsync(new AccountId(owner)).ConfigureAwait(false))
-            : new Invitee(null, await AdministratorStore.FindAsync(session, -owner).ConfigureAwait(false));
-        return person is { User: { Suspended: false, DirectoryKey: null } }
-            or { Administrator.CanLogIn: true }
-            && (person.Tenant?.Value ?? 0) == tenant && person.Version == version ? person : null;
+        var person = await FindOwnerAsync(session, owner, tenant, version).ConfigureAwait(false);
+        return person?.User?.DirectoryKey is null ? person : null;
     }
 }

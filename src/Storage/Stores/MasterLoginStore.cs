@@ -17,7 +17,7 @@ internal sealed class MasterLoginStore(ISqlEngine engine)
             static row => row.Text(0), tenant.Value, after, limit),
         cancellationToken);
 
-    /// <summary>Granting also revokes an open invitation, because the help desk may hold its link.</summary>
+    /// <summary>Granting also revokes the links and the recovery address, which the help desk may control.</summary>
     public Task<DirectoryChange> SetAsync(AccountRecord user, bool isMaster, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
@@ -27,6 +27,11 @@ internal sealed class MasterLoginStore(ISqlEngine engine)
                 {
                     _ = await session.RunAsync("DELETE FROM invitation WHERE owner = $1", user.Id.Value)
                         .ConfigureAwait(false);
+                }
+
+                if (isMaster && !user.IsMaster)
+                {
+                    _ = await RecoveryStore.ForgetAsync(session, user.Id.Value).ConfigureAwait(false);
                 }
 
                 return await session.ChangeRowAsync(

@@ -23,6 +23,9 @@ internal static class TenantSql
     public const string RemoveSecondFactors =
         "DELETE FROM second_factor WHERE owner IN (SELECT -id FROM administrator WHERE tenant = $1)";
 
+    public const string RemoveRecovery =
+        "DELETE FROM recovery_address WHERE owner IN (SELECT -id FROM administrator WHERE tenant = $1)";
+
     public const string ListDomains = "SELECT name FROM domain WHERE tenant = $1 ORDER BY folded LIMIT $2";
 
     /// <summary>The size of all messages of a tenant; NULL if it never had any.</summary>

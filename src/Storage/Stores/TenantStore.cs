@@ -146,6 +146,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     internal static async ValueTask DeleteAsync(ISqlSession session, TenantId tenant)
     {
         _ = await session.RunAsync(TenantSql.RemoveSecondFactors, tenant.Value).ConfigureAwait(false);
+        _ = await session.RunAsync(TenantSql.RemoveRecovery, tenant.Value).ConfigureAwait(false);
         foreach (var table in OwnedTables.OfTenant)
         {
             _ = await session.RunAsync($"DELETE FROM {table} WHERE tenant = $1", tenant.Value)

@@ -25,6 +25,8 @@ internal sealed class Visit(HttpContext http, string path, LanguageCatalog langu
     public IPAddress Client => http.Connection.RemoteIpAddress is not { } address ? IPAddress.None
         : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
+    public Admin.Recovery.Requester Requester => new(Client, [.. BrowserLanguages()]);
+
     /// <summary>Null if nobody is logged in.</summary>
     public ConsoleSession? Session
     {
@@ -104,8 +106,10 @@ internal sealed class Visit(HttpContext http, string path, LanguageCatalog langu
         return IsErrorShown ? Language.Message(refused.Refusal.Detail) : null;
     }
 
-    private Language Choose(string? own, string? tenant) => languages.Choose(
+    private Language Choose(string? own, string? tenant) => languages.Choose([own, .. BrowserLanguages(), tenant]);
+
+    private IEnumerable<string?> BrowserLanguages() =>
         http.Request.GetTypedHeaders().AcceptLanguage.Take(BrowserLanguagesMax)
             .Where(static wanted => wanted.Quality is not 0).OrderByDescending(static wanted => wanted.Quality ?? 1)
-            .Select(static wanted => wanted.Value.Value).Prepend(own).Append(tenant));
+            .Select(static wanted => wanted.Value.Value);
 }

@@ -74,7 +74,13 @@ internal static class Navigation
             new("Password rule", "/password-rule", Permission.ChangeHost),
             new("Audit log", "/audit"),
         ]),
-        new("System", "My account", "user", caller => !IsUser(caller),
+        new("System", "My account", "user", caller => !IsUser(caller) && !ReadsHost(caller),
+        [
+            new("Password", "/account/password"),
+            new("Second factor", "/account/second-factor"),
+            new("Recovery address", "/account/recovery"),
+        ]),
+        new("System", "My account", "user", ReadsHost,
             [new("Password", "/account/password"), new("Second factor", "/account/second-factor")]),
 
         new("Mailbox", "Overview", "mail", IsUser, [new("Summary", "/user"), new("Language", "/user/language")]),
@@ -90,7 +96,8 @@ internal static class Navigation
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
         new("Mailbox", "Export", "download", "/user/export", IsUser),
 
-        new("Account", "Password", "lock", "/account/password", IsUser),
+        new("Account", "Password", "lock", IsUser,
+            [new("Password", "/account/password"), new("Recovery address", "/account/recovery")]),
         new("Account", "Second factor", "shield", "/account/second-factor", IsUser),
         new("Account", "App passwords", "device", "/user/app-passwords", IsUser),
         new("Account", "Recent logins", "clock", "/user/logins", IsUser),
@@ -121,6 +128,7 @@ internal static class Navigation
         new("Security",
         [
             new("Password", "/password", Permission.ResetPassword),
+            new("Recovery", "/recovery", Permission.ReadTenant),
             new("Second factor", "/second-factor"),
             new("App passwords", "/app-passwords"),
             new("Logins", "/logins"),
@@ -174,6 +182,7 @@ internal static class Navigation
         new("Security",
         [
             new("Second factor", "/security"),
+            new("Recovery", "/recovery"),
             new("Single sign-on", "/single-sign-on", Permission.ReadAccess),
             new("Switches", "/switches"),
             new("Master logins", "/master-logins", Permission.ReadAccess),

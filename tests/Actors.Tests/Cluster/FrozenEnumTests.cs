@@ -38,6 +38,8 @@ public sealed class FrozenEnumTests
     [InlineData(
         typeof(TraceKind),
         "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9 MessageId=32")]
+    [InlineData(typeof(Shared.Sending.OriginKind), "Outsider=0 User=1 Host=2 Reply=3 Report=4 Notice=5 Account=6")]
+    [InlineData(typeof(MailCluster.Storage.Stores.AccountLinkKind), "Reset=1 Confirmation=2 Login=3 Invitation=4")]
     [InlineData(typeof(ShareKind), "Mailbox=1 Folder=2 Calendar=3 AddressBook=4")]
     [InlineData(
         typeof(AccessRights),

@@ -174,6 +174,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"sender allow bob@{d} --user ann@{d}",
         $"sender block bulk.test --tenant {d}",
         $"quarantine set {d} --keep-for 7d --users off --digest on",
+        $"recovery forbid {d}",
         $"junk learning {d} off",
         $"send-as add ann@{d} bob@{d}",
         $"send-as add ann@{d} ann@far.test",
@@ -219,6 +220,8 @@ internal sealed record FullTenant(string Name, string AppPassword)
             "UPDATE tenant SET language = 'en' WHERE name = $1",
             "INSERT INTO former_user SELECT id, 7, 'eve@gone.test', 'https://id.gone.test oid=7', 'e7', 'key', 1, "
                 + "4000000000000, 1 FROM tenant WHERE name = $1",
+            $"INSERT INTO recovery_address SELECT id, 'b@far.test', 0 FROM account WHERE folded = 'bob' AND {OfTenant}",
+            $"INSERT INTO recovery_address SELECT -id, 'it@far.test', 0 FROM administrator WHERE {OfTenant}",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
             $"INSERT INTO user_lock SELECT id, 'Pay.', 4000000000000 FROM account WHERE folded = 'dee' AND {OfTenant}",

@@ -153,7 +153,7 @@ public abstract class ReferenceSuite(ManagedNode node)
             firm, $"domain rename {d} {renamed} --no-alias", $"Administrators: boss@{d}", "DKIM keys: ",
             "directory: dee, staff", "Relay hosts: 127.0.0.1:2", "meetings: ann@");
         Assert.Equal(
-            ["administrator", "second_factor", "signing_key", "tenant_directory"],
+            ["administrator", "recovery_address", "second_factor", "signing_key", "tenant_directory"],
             await LostAsync(Replace(before, d, renamed), firm));
 
         before = await ChangeAsync(

@@ -58,6 +58,8 @@ public sealed class ConsoleSite : IAsyncDisposable
 
     internal LoopbackDns Dns => _hosts.Dns;
 
+    internal OtherHosts Hosts => _hosts;
+
     internal Workplace Workplace => _workplace;
 
     internal NodeCluster Cluster => _cluster!;

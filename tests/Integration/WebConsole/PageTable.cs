@@ -40,6 +40,7 @@ internal static partial class PageTable
     [
         .. LoginPages,
         .. OnboardingPages,
+        .. RecoveryPages,
         .. DkimPages,
         .. PolicyPages,
         .. SendingPages,

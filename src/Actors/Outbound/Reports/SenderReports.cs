@@ -45,6 +45,8 @@ public sealed class SenderReports(
 
     internal SystemMail Mail { get; init; } = SystemMail.Plain;
 
+    internal string HostName => hostName;
+
     /// <param name="copies">Copies of one message.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask<SpoolPlan> WriteAsync(ReportedAction action, IReadOnlyList<ReportedCopy> copies)
