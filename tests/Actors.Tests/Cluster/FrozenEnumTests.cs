@@ -28,6 +28,7 @@ public sealed class FrozenEnumTests
         "Unavailable=0 Done=1 NoCollection=2 NoItem=3 ConditionFailed=4 UidConflict=5 NameTaken=6 InvalidName=7 "
         + "Protected=8 TooLarge=9 TooMany=10 OverQuota=11")]
     [InlineData(typeof(Shared.Accounts.Party), "None=0 Host=1 Tenant=2 Directory=4 Provider=8 Unrecorded=16")]
+    [InlineData(typeof(Shared.Accounts.HostLock), "None=0 Locked=1 Terminated=2")]
     [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
     [InlineData(typeof(MailCluster.Storage.Secrets.SealState), "Unsealed=0 Sealing=1 Sealed=2 Unsealing=3")]
     [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]

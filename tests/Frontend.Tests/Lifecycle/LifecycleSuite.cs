@@ -22,7 +22,24 @@ public sealed class SqliteLifecycleTests(SqliteLifecycleNode node)
     : LifecycleSuite(node), IClassFixture<SqliteLifecycleNode>;
 
 public sealed class PostgresLifecycleTests(PostgresLifecycleNode node)
-    : LifecycleSuite(node), IClassFixture<PostgresLifecycleNode>;
+    : LifecycleSuite(node), IClassFixture<PostgresLifecycleNode>
+{
+    private readonly PostgresLifecycleNode _node = node;
+
+    [Fact]
+    public async Task A_lock_at_one_node_ends_a_session_at_another()
+    {
+        var d = await _node.AddTenantAsync();
+        await using var other = await _node.StartAsync("b");
+        using var imap = await _node.LogInAsync($"ann@{d}", node: other);
+
+        await _node.OkAsync($"tenant lock {d}");
+
+        await LifecycleNode.UntilAsync(async () =>
+            await Record.ExceptionAsync(() => imap.NoOpAsync(TestContext.Current.CancellationToken)) is not null);
+        await Assert.ThrowsAsync<AuthenticationException>(() => _node.LogInAsync($"ann@{d}", node: other));
+    }
+}
 
 /// <summary>Tests the host's lock and the termination of a tenant.</summary>
 public abstract partial class LifecycleSuite(LifecycleNode node)
