@@ -289,6 +289,8 @@ internal sealed class RepeatRule
         var open = _days.Length + _monthDays.Length + _yearDays.Length == 0;
         var byWeekday = open && (_frequency == Frequency.Weekly || _weeks.Length > 0);
         var byMonthDay = open && !byWeekday && _frequency >= Frequency.Monthly;
+
+        // A yearly rule with BYMONTHDAY and without BYMONTH or BYDAY stays in the month of its start.
         var byMonth = IsYearly && (byMonthDay || (_monthDays.Length > 0 && _weeks.Length + _yearDays.Length == 0));
         return new()
         {

@@ -181,7 +181,7 @@ internal sealed class Meeting
             return false;
         }
 
-        // An overdue task still concerns its attendees. A date or a floating time ends last at UTC-12.
+        // An overdue task still concerns its attendees for a year. A date or a floating time ends last at UTC-12.
         DateTime Limit(Component item, CalendarTime start) =>
             item.Name == "VTODO" && !item.Has("STATUS", "COMPLETED") && !item.IsCancelled ? now.AddYears(-1)
             : start.IsFloating ? now.AddHours(-12)

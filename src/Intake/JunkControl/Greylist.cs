@@ -112,6 +112,7 @@ internal sealed class Greylist(
 
     /// <summary>
     /// The counter is read at most once a minute. Clients wait for that only if there is no room without it.
+    /// A cluster can exceed the limit by what its other nodes add in that time.
     /// </summary>
     private async ValueTask<bool> TryTakeRoomAsync(DateTimeOffset now)
     {
