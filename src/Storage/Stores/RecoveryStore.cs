@@ -20,9 +20,12 @@ internal sealed class RecoveryStore(ISqlEngine engine, TimeProvider time)
     private const long ByTenant = 1;
     private const long ByHost = 2;
 
-    /// <summary>Deletes the addresses and all links of these logins.</summary>
+    /// <summary>Deletes the addresses and links of these logins, and any invitation that may have gone there.</summary>
     public static async ValueTask<int> ForgetAsync(ISqlSession session, params long[] logins) =>
-        await session.RunAsync("DELETE FROM recovery_address WHERE owner = ANY ($1)", logins).ConfigureAwait(false)
+        await session.RunAsync(
+            "DELETE FROM invitation WHERE owner IN (SELECT owner FROM recovery_address WHERE owner = ANY ($1))", logins)
+            .ConfigureAwait(false)
+        + await session.RunAsync("DELETE FROM recovery_address WHERE owner = ANY ($1)", logins).ConfigureAwait(false)
         + await session.RunAsync("DELETE FROM account_link WHERE owner = ANY ($1)", logins).ConfigureAwait(false);
 
     /// <summary>Like <see cref="ForgetAsync"/>, for a user and the administrators who are the same person.</summary>

@@ -99,12 +99,15 @@ public abstract class RecoverySuite(ManagedNode node)
         await StartAsync();
         await ConfirmAsync(Ann, Home);
         var code = await RequestAsync(Ann);
+        await RunAsync("user mail-invitation ann@{d}");
+        var invitation = await LastCodeAsync(Home);
         await RunAsync("recovery set ann@{d} typo@far.{d};recovery set ann@{d} new@far.{d}");
 
         Assert.NotNull(await Addresses.ConfirmAsync(await LastCodeAsync($"typo@far.{_d}"), _browser, Cancelled));
         Assert.Null(await Addresses.ConfirmAsync(await LastCodeAsync($"new@far.{_d}"), _browser, Cancelled));
 
         Assert.Equal(LinkRules.Expired, await ResetAsync(code));
+        Assert.True((await node.Service<Invitations>().FindAsync(invitation, Cancelled)).IsRefused);
         Assert.Contains("can no longer reset", (await MailToAsync(Home))[^1], StringComparison.Ordinal);
     }
 
