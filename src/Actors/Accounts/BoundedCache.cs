@@ -30,17 +30,6 @@ internal sealed class BoundedCache<TKey, TValue>(int entriesMax, TimeSpan lifeti
         }
     }
 
-    public int Count
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _young.Count + _old.Count;
-            }
-        }
-    }
-
     public bool TryGet(TKey key, out TValue value) => TryGet(key, out value, out _);
 
     /// <param name="left">The entry's remaining lifetime, which is positive if the entry was found.</param>

@@ -36,6 +36,20 @@ public sealed class ShareCommandTests(RunningNode node) : IClassFixture<RunningN
     }
 
     [Fact]
+    public async Task A_master_login_or_a_role_is_refused_for_a_holder_that_cannot_have_it()
+    {
+        var (ann, bob) = await AddUsersAsync("roles.test");
+        await OutputAsync("shared-mailbox", "convert", ann);
+        await OutputAsync("master-login", "grant", bob);
+
+        await AssertRefusedAsync("is a shared mailbox", "master-login", "grant", ann);
+        await AssertRefusedAsync("has no tenant", "token", "add", "a", "--role=host-admin", "--tenant=roles.test");
+        await AssertRefusedAsync("Name the tenant", "token", "add", "b", "--role=tenant-admin");
+
+        Assert.Equal($"{bob}\n", await OutputAsync("master-login", "list", "roles.test"));
+    }
+
+    [Fact]
     public async Task A_new_shared_mailbox_needs_a_free_address_and_counts_as_a_user()
     {
         var (ann, _) = await AddUsersAsync("full.test");

@@ -47,6 +47,9 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
         Assert.Single(await calendars.SharesAsync());
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"bob@{d}"));
         Assert.Equal("Sharing is turned off", await GrantAsync(ann.Inbox, $"nobody@{d}"));
+        var inConsole = await node.Service<ShareOperations>().AddAsync(
+            await node.CallerAsync($"ann@{d}"), $"ann@{d}", new("calendar", "default", $"bob@{d}"), Cancelled);
+        Assert.Equal("Sharing is off", inConsole?.Title);
         Assert.Contains(
             "has no effect", await node.OkAsync($"share add ann@{d} bob@{d} --contacts default"),
             StringComparison.Ordinal);
@@ -57,6 +60,24 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
         await shared.StatusAsync(StatusItems.Count, Cancelled);
         Assert.Equal("Sharing is turned off", await GrantAsync(shared, "anyone"));
         Assert.Equal("", await GrantAsync(ann.Inbox, "anyone"));
+    }
+
+    [Fact]
+    public async Task A_grantee_who_may_only_list_a_folder_reads_neither_its_rights_nor_its_metadata()
+    {
+        var d = await node.AddTenantAsync();
+        await node.OkAsync($"share add ann@{d} bob@{d} --folder INBOX --rights l");
+        using var bob = await node.LogInAsync($"bob@{d}");
+        var shared = await bob.GetFolderAsync($"Other Users/ann@{d}/INBOX", Cancelled);
+
+        await Assert.ThrowsAsync<ImapCommandException>(() => shared.GetAccessControlListAsync(Cancelled));
+        await Assert.ThrowsAsync<ImapCommandException>(
+            () => shared.GetMetadataAsync(MetadataTag.SharedComment, Cancelled));
+        Assert.NotEqual("", await GrantAsync(shared, $"bob@{d}"));
+
+        await node.OkAsync($"share add ann@{d} bob@{d} --folder INBOX --rights lra");
+        Assert.NotEmpty(await shared.GetAccessControlListAsync(Cancelled));
+        Assert.Null(await shared.GetMetadataAsync(MetadataTag.SharedComment, Cancelled));
     }
 
     [Fact]

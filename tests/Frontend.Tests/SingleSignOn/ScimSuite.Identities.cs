@@ -248,6 +248,7 @@ public abstract partial class ScimSuite
         Assert.Equal("OK", await node.TryAsync(Ann, stolen));
 
         await (isContained ? (Task)RunAsync("user contain ann@#") : ReplaceAsync(200, id, "'active':false"));
+        Assert.Equal("REFUSED", await node.TryAsync(Ann, IssuedAgo(0)));
         await (isContained ? (Task)RunAsync("user contain ann@# --undo") : ReplaceAsync(200, id, "'active':true"));
 
         Assert.Equal("REFUSED", await node.TryAsync(Ann, stolen));
