@@ -28,7 +28,7 @@ internal static class CommandReference
         (ExitCode.NoInput, "An input file is missing or has the wrong format."),
         (ExitCode.NoNode, "No node answers."),
         (ExitCode.Defect, "An internal error. Please report it."),
-        (ExitCode.System, "A port, a certificate or the data directory cannot be used."),
+        (ExitCode.System, "A port, a certificate, the data directory or the database cannot be used."),
         (ExitCode.NotAllowed, "The admin token is missing or wrong."),
         (ExitCode.Configuration, "The configuration is invalid."),
     ];

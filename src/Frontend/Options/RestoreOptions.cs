@@ -18,9 +18,9 @@ internal sealed record RestoreOptions(string? Directory, ImmutableArray<RestoreD
                 RestoreDatabaseOptions.Read))
         {
             IsTrial = reader.Flag("Trial", false,
-                "Runs a restored copy beside the live store: the node sends no mail, orders no certificate, syncs no "
-                + "directory and changes no object. It is implied if Store.Objects.ReadOnly is set and the database "
-                + "does not own the bucket."),
+                "Runs a restored copy beside the live store: the node sends no mail or webhook, orders no "
+                + "certificate, syncs no directory and changes no object. It is implied if Store.Objects.ReadOnly is "
+                + "set and the database does not own the bucket."),
         };
         if (options.Databases.DistinctBy(static database => database.Name).Count() < options.Databases.Length)
         {
