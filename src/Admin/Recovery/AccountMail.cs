@@ -25,6 +25,9 @@ internal sealed record AccountMessage(AccountMailKind Kind, Invitee Person, Reco
 {
     public string Link { get; init; } = "";
 
+    /// <summary>Writes the text of a message that is not about the account.</summary>
+    public Func<Language, (string Subject, string[] Text)>? Text { get; init; }
+
     /// <summary>The end of an invitation.</summary>
     public DateTimeOffset Expires { get; init; }
 
@@ -84,7 +87,7 @@ internal sealed class AccountMail(
     private static (string Subject, string[] Text) TextOf(AccountMessage message, Language language)
     {
         var ignore = language.Paragraph("If you did not expect this message, ignore it. Nothing changes then.");
-        return message.Kind switch
+        return message.Text?.Invoke(language) ?? message.Kind switch
         {
             AccountMailKind.Reset => (language.Text("Reset your password"),
             [

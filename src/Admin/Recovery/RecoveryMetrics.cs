@@ -6,7 +6,7 @@ namespace MailCluster.Admin.Recovery;
 
 internal sealed class RecoveryMetrics(IMeterFactory meters)
 {
-    private static readonly string[] s_kinds = ["reset", "confirmation", "invitation", "change"];
+    private static readonly string[] s_kinds = ["reset", "confirmation", "invitation", "change", "storage"];
 
     private readonly Counter<long> _mail = meters.Create("MailCluster").CreateCounter<long>(
         "mailcluster.account.mail", "{message}",

@@ -7,9 +7,11 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Recovery;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Translations;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Usage;
@@ -18,9 +20,10 @@ namespace MailCluster.Admin.Usage;
 /// Warns the webhooks and the administrators of a tenant whose storage is nearly full. It is a job, so that it costs a
 /// delivery nothing, and also notices uploads, imports and downgrades.
 /// </summary>
+/// <param name="services">Provides what mail to a recovery address needs, which is created at its first use.</param>
 internal sealed class StorageWarnings(
     StorageWarningStore store, MailboxOwners owners, SenderReports reports, Spool spool, IBodyStore bodies,
-    SystemMail mail, TimeProvider time)
+    SystemMail mail, IServiceProvider services, TimeProvider time)
 {
     private const int BatchTenants = 500;
 
@@ -73,15 +76,31 @@ internal sealed class StorageWarnings(
             }
         }
 
+        foreach (var administrator in await store.ListRemoteAsync(tenant.Id, (long)Role.TenantAdministrator, cancel))
+        {
+            await WarnRemoteAsync(tenant, new(null, administrator), cancel);
+        }
+
         await store.SetMailedAsync(tenant.Id, cancel);
     }
 
-    private SpoolPlan Write(TenantLevel tenant, AccountRecord user)
+    /// <summary>A limit refuses the message only if the address has had several warnings recently.</summary>
+    private async Task WarnRemoteAsync(TenantLevel tenant, Invitee person, CancellationToken cancel)
     {
-        var (language, body, now) = (mail.LanguageOf(user), bodies.NextId(), time.GetUtcNow());
+        var state = await services.GetRequiredService<RecoveryStore>().FindAsync(person, cancel);
+        var rules = services.GetRequiredService<LinkRules>();
+        if (!state.IsForbidden && (await rules.ResolveAsync(person, state.Confirmed, cancel)).Value is { } to)
+        {
+            _ = await services.GetRequiredService<AccountMail>().SendAsync(
+                new(AccountMailKind.Storage, person, state, to) { Text = language => TextOf(tenant, language) },
+                cancel);
+        }
+    }
+
+    private static (string Subject, string[] Text) TextOf(TenantLevel tenant, Language language)
+    {
         var limit = tenant.Limit!.Value;
-        var message = mail.Write(
-            language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address,
+        return (
             language.Text(
                 "The storage of {tenant} is {percent} % full", tenant.Name,
                 language.Number(StorageText.Percent(tenant.Used, limit))),
@@ -91,8 +110,15 @@ internal sealed class StorageWarnings(
                     language.Size(tenant.Used), language.Size(limit)),
                 language.Paragraph("When the storage is full, new mail will be refused for all users."),
                 language.Paragraph("Ask your users to delete old messages, or ask your provider for more storage."),
-            ],
-            body, now);
+            ]);
+    }
+
+    private SpoolPlan Write(TenantLevel tenant, AccountRecord user)
+    {
+        var (language, body, now) = (mail.LanguageOf(user), bodies.NextId(), time.GetUtcNow());
+        var (subject, text) = TextOf(tenant, language);
+        var message = mail.Write(
+            language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address, subject, text, body, now);
         return reports.MailOf(
             message, body, new([user.Id.Mailbox]), now, MailOrigin.Generated(OriginKind.Notice, user.Tenant, user.Id));
     }

@@ -92,11 +92,6 @@ internal static class UsageCommand
                     .Add("domain", arguments.GetValue(domain)).Add("month", arguments.GetValue(month)),
                 cancellationToken);
             Show(terminal, rows, arguments.GetValue(json), arguments.GetValue(csv));
-            if (rows.Exists(static row => row.SizesUnknown))
-            {
-                terminal.Error.WriteLine(
-                    "Warning: Sizes that were not recorded in that month are 0. Omit --month for the present ones.");
-            }
         });
     }
 

@@ -13,9 +13,7 @@ internal static class UsageEndpoints
                     UsageOperations usage, CancellationToken cancel) =>
                     usage.ListAsync(caller, request, page, cancel).OkAsync())
             .Describe("listUsage", "Lists users, messages, storage and traffic by tenant, domain or user", 404)
-            .WithDescription(
-                "Traffic is counted per calendar month. In a past month, a tenant has the sizes of its last recorded "
-                + "day. Those of domains and users are not recorded, and are 0.");
+            .WithDescription("Storage is the current total. Traffic is counted per calendar month.");
         admin.Tagged("Tenants").MapGet("/usage/days",
                 ([AsParameters] UsageDayRequest request, [AsParameters] PageRequest page, Caller caller,
                     UsageDayOperations usage, CancellationToken cancel) =>

@@ -13,7 +13,15 @@ public sealed record UsageView(
     [property: Description("Messages that clients retrieved in the month")] long Fetched,
     long FetchedOctets)
 {
-    [Description("True if users, messages and octets are 0 because they were not recorded in that past month")]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool SizesUnknown { get; init; }
+    [Description("A tenant's users on the last recorded day of a past month; omitted if there is none")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? RecordedUsers { get; init; }
+
+    [Description("Its messages on that day")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? RecordedMessages { get; init; }
+
+    [Description("Its storage on that day")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? RecordedOctets { get; init; }
 }

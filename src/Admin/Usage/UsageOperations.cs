@@ -41,27 +41,19 @@ internal sealed class UsageOperations(
         var rows = await tenants.ListUsageAsync(
             scope.Value, page.After, (month.Year * 100) + month.Month, page.RowsToRead, cancellationToken);
         var (first, now) = (new DateOnly(month.Year, month.Month, 1), time.GetUtcNow());
-        if (first >= new DateOnly(now.Year, now.Month, 1))
-        {
-            return page.Of(rows, row => View(row, suffix), row => row.Name);
-        }
-
-        var recorded = scope.Value is not UsageScope.Tenants ? []
+        var recorded = scope.Value is not UsageScope.Tenants || first >= new DateOnly(now.Year, now.Month, 1) ? []
             : await days.FindLastAsync(rows.Select(static row => row.Name), first, cancellationToken);
-        return page.Of(rows, row => Past(View(row, suffix), recorded.GetValueOrDefault(row.Name)), row => row.Name);
+        return page.Of(rows, row => View(row, suffix, recorded.GetValueOrDefault(row.Name)), row => row.Name);
     }
 
-    private static UsageView Past(UsageView row, UsageDay? day) => row with
-    {
-        Users = day?.Users ?? 0,
-        Messages = day?.Messages ?? 0,
-        Octets = day?.Octets ?? 0,
-        SizesUnknown = day is null,
-    };
-
-    private static UsageView View(UsageRow row, string suffix) => new(
+    private static UsageView View(UsageRow row, string suffix, UsageDay? day) => new(
         row.Name + suffix, row.Users, row.Messages, row.Octets, row.Traffic.Received, row.Traffic.ReceivedOctets,
-        row.Traffic.Fetched, row.Traffic.FetchedOctets);
+        row.Traffic.Fetched, row.Traffic.FetchedOctets)
+    {
+        RecordedUsers = day?.Users,
+        RecordedMessages = day?.Messages,
+        RecordedOctets = day?.Octets,
+    };
 
     private async Task<Outcome<UsageScope>> ScopeAsync(
         Caller caller, UsageRequest request, CancellationToken cancellationToken)

@@ -11,6 +11,9 @@ internal enum AccountMailKind
 
     /// <summary>Tells an address that it is no longer the recovery address.</summary>
     Change,
+
+    /// <summary>Tells an administrator without a mailbox that the tenant is nearly full.</summary>
+    Storage,
 }
 
 /// <param name="Key">Names what is counted.</param>

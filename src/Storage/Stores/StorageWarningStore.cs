@@ -26,6 +26,11 @@ internal sealed class StorageWarningStore(ISqlEngine engine)
         $"SELECT DISTINCT u.id FROM administrator a {IdentitySql.JoinUser}WHERE a.tenant = $1 AND a.role = $2 "
         + $"AND u.id IS NOT NULL AND NOT {IdentitySql.IsLocked} ORDER BY u.id LIMIT $3";
 
+    private const string Remote =
+        $"SELECT a.id FROM administrator a {IdentitySql.JoinUser}JOIN recovery_address r ON r.owner = -a.id "
+        + $"WHERE a.tenant = $1 AND a.role = $2 AND u.id IS NULL AND {IdentitySql.IsLocked} IS NOT TRUE "
+        + "ORDER BY a.id LIMIT $3";
+
     private const string Postmaster = "SELECT id FROM account WHERE folded = 'postmaster' "
         + "AND domain = (SELECT min(id + 0) FROM domain WHERE tenant = $1)";
 
@@ -47,6 +52,25 @@ internal sealed class StorageWarningStore(ISqlEngine engine)
                 await session.NumbersAsync(Administrators, tenant.Value, role, RecipientsMax).ConfigureAwait(false)
                     is [_, ..] found
                     ? found : await session.NumbersAsync(Postmaster, tenant.Value).ConfigureAwait(false),
+            cancel);
+
+    /// <summary>Lists the administrators who have a recovery address and no mailbox.</summary>
+    public ValueTask<List<AdministratorRow>> ListRemoteAsync(TenantId tenant, long role, CancellationToken cancel) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                List<AdministratorRow> rows = [];
+                var ids = await session.NumbersAsync(Remote, tenant.Value, role, RecipientsMax).ConfigureAwait(false);
+                foreach (var id in ids)
+                {
+                    if (await AdministratorStore.FindAsync(session, id).ConfigureAwait(false) is { } row)
+                    {
+                        rows.Add(row);
+                    }
+                }
+
+                return rows;
+            },
             cancel);
 
     /// <summary>Marks the tenant and queues the event in one commit.</summary>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
@@ -48,6 +49,28 @@ public abstract class TenantUsageSuite(FeedbackNode node)
         var notices = await node.ReadAsync($"bob@{d}", "INBOX");
         Assert.Equal((3, $"Der Speicher von {d} ist zu 90 % belegt"), (notices.Count, notices[0].Subject));
         Assert.Empty(await node.ReadAsync($"ann@{d}", "INBOX"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_webhook_for_all_events_of_0_7_gets_the_new_one_unless_it_was_left_out(bool isOld)
+    {
+        var d = await AddTenantAsync();
+        await using var receiver = await EventReceiver.StartAsync("127.0.0.2");
+        await node.OkAsync($"tenant set {d} --total-storage 0");
+        await node.OkAsync($"webhook add {receiver.Url} --tenant {d} --events account.changed,quota.reached,"
+            + "mail.held,mail.bounced,mail.deferred,mail.complaint,certificate.failed");
+        if (isOld)
+        {
+            await node.SqlAsync("UPDATE webhook SET events = 127 WHERE tenant = $1", (await FindAsync(d)).Id.Value);
+        }
+
+        await RunAsync(node.Service<StorageWarnings>().CreateJob());
+
+        Assert.Equal(isOld, await node.SqlAsync("SELECT data FROM webhook_event WHERE about = $1", d) is [_]);
+        var listed = await node.OkAsync($"webhook list --tenant {d} --json");
+        Assert.Equal(isOld, listed.Contains("tenant.nearly-full", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -123,7 +146,7 @@ public abstract class TenantUsageSuite(FeedbackNode node)
     }
 
     [Fact]
-    public async Task A_past_month_shows_its_recorded_sizes_until_they_expire()
+    public async Task A_past_month_has_its_recorded_sizes_beside_the_present_ones_until_they_expire()
     {
         var (d, usage) = (await AddTenantAsync(), node.Service<DailyUsage>());
         var (id, kept) = ((await FindAsync(d)).Id.Value, usage.Today.AddMonths(-1));
@@ -138,11 +161,11 @@ public abstract class TenantUsageSuite(FeedbackNode node)
         Assert.Equal(
             [(d, 2L), ($"new.{d}", 3L)],
             (await ListAsync(Caller.Host, $"new.{d}", null))!.Select(day => (day.Tenant, day.Users)));
-        foreach (var (day, users) in new[] { (kept, 2), (expired, 0) })
+        foreach (var (day, users) in new (DateOnly, int?)[] { (kept, 2), (expired, null) })
         {
-            Assert.Contains(
-                $"new.{d},{users},", await node.OkAsync($"usage --csv --month {day:yyyy-MM}"),
-                StringComparison.Ordinal);
+            var rows = JsonNode.Parse((await node.RunAsync($"usage --json --month {day:yyyy-MM}")).Output)!.AsArray();
+            var row = rows.Single(one => (string?)one!["name"] == $"new.{d}")!;
+            Assert.Equal((3, users), ((int)row["users"]!, (int?)row["recordedUsers"]));
         }
     }
 

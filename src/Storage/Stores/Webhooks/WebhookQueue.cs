@@ -39,7 +39,8 @@ internal static class WebhookQueue
         Columns + $"SELECT w.id, w.tenant, $1, {DataWithIds}, $3, (SELECT name FROM tenant WHERE id = e.tenant) FROM "
         + "(SELECT coalesce((SELECT id FROM tenant WHERE folded = $5), (SELECT tenant FROM account WHERE id = $6), "
         + "(SELECT tenant FROM domain WHERE id = $7), $8) AS tenant) e "
-        + "JOIN webhook w ON w.tenant IN (0, e.tenant) WHERE w.is_enabled = 1 AND (w.events & $4) <> 0";
+        + "JOIN webhook w ON w.tenant IN (0, e.tenant) WHERE w.is_enabled = 1 "
+        + $"AND ({StoredEvents.IsAll} OR (w.events & $4) <> 0)";
 
     private const string Rows =
         "SELECT id, type, about, data, created, due, attempts, attempted, is_delivered, result FROM webhook_event "

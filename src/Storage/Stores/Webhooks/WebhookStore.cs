@@ -43,7 +43,8 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
         return engine.ChangeAsync(
             DirectoryScope.Of(tenant),
             session => session.NumberAsync(
-                Add, tenant?.Value ?? 0, url, (long)events, now.ToUnixTimeMilliseconds(), stored, (long)PerOwnerMax),
+                Add, tenant?.Value ?? 0, url, StoredEvents.Write(events), now.ToUnixTimeMilliseconds(), stored,
+                (long)PerOwnerMax),
             static id => id is null ? default : s_wake, cancellationToken);
     }
 
@@ -156,7 +157,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
             Rows + rest,
             static row => new Webhook(
                 row.Number(0), row.Number(1) == 0 ? null : new TenantId(row.Number(1)),
-                row.IsNull(2) ? null : row.Text(2), row.Text(3), (EventKinds)row.Number(4), row.Time(5),
+                row.IsNull(2) ? null : row.Text(2), row.Text(3), StoredEvents.Read(row.Number(4)), row.Time(5),
                 row.Number(6) != 0, row.Text(7), (int)row.Number(8), (int)row.Number(9)),
             values),
         cancellationToken);
