@@ -57,9 +57,7 @@ internal sealed class SendingPolicy : IDisposable
     /// <summary>Take them before <see cref="Fresh"/>, and before a read whose results go to Fill.</summary>
     public (long Tenants, long Users) Versions => (_tenants.Version, _users.Version);
 
-    /// <param name="rules">The host's rules. They must have no pools, because the domains were not read.</param>
-    public void Fill(SendingRules rules, TenantId tenant, Dictionary<string, string> values, long version) =>
-        _tenants.Set(tenant, rules with { Tenants = new(rules.Tenants) { [tenant] = values } }, version);
+    public void Fill(TenantId tenant, SendingRules rules, long version) => _tenants.Set(tenant, rules, version);
 
     public void Fill(AccountId user, Dictionary<string, string> values, long version) =>
         _users.Set(user, values, version);

@@ -13,14 +13,21 @@ internal sealed class SendingPart(SendingPolicy policy) : IAccountPart
     {
         var versions = policy.Versions;
         var rules = use == NameUse.Login ? policy.Fresh : null;
-        var tenants = rules is { HasTenantValues: true, Pools.Count: 0 }
-            ? batch.ForEachAccount(s_ofTenant, "tt", Read) : null;
+        var tenants = rules is { HasTenantValues: true } ? batch.ForEachAccount(s_ofTenant, "tt", Read) : null;
+        var domains = rules is { HasTenantValues: true, Pools.Count: > 0 }
+            ? batch.ForEachAccount(SendingStore.DomainPools + "$2", "ttt", SendingStore.ReadDomainPool) : null;
         var users = rules is { HasUserValues: true } ? batch.ForEachAccount(s_ofUser, "tt", Read) : null;
         return () =>
         {
+            var pools = domains?.Invoke();
             foreach (var (account, values) in tenants?.Invoke() ?? [])
             {
-                policy.Fill(rules!, new(account.Tenant), values.Distinct().ToDictionary(), versions.Tenants);
+                if (pools?.ContainsKey(account) != false)
+                {
+                    var own = SendingStore.WithTenant(
+                        rules!, new(account.Tenant), values.Distinct().ToDictionary(), [.. pools?[account] ?? []]);
+                    policy.Fill(new(account.Tenant), own, versions.Tenants);
+                }
             }
 
             foreach (var (account, values) in users?.Invoke() ?? [])

@@ -48,6 +48,11 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     /// <summary>Matches the rows that assign a pool. It is the condition of their indexes.</summary>
     public const string NamesPool = "name IN ('pool', 'forwardPool')";
 
+    /// <summary>Selects the pools of a tenant's domains. The tenant's id must follow.</summary>
+    public const string DomainPools =
+        "SELECT d.name AS domain, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
+        + $"WHERE s.{NamesPool} AND d.tenant = ";
+
     private const string TenantsWithPool =
         $"SELECT tenant FROM tenant_sending WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL "
         + "SELECT coalesce((SELECT tenant FROM domain d WHERE d.id = s.domain), 0) FROM domain_setting s "
@@ -66,6 +71,18 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     }
 
     public event Action<string>? Changed;
+
+    public static (string Domain, string Name, string Value) ReadDomainPool(ISqlRow row) =>
+        (DomainName.ToAscii(row.Text(0)), row.Text(1), row.Text(2));
+
+    public static SendingRules WithTenant(
+        SendingRules rules, TenantId tenant, Dictionary<string, string> values,
+        ImmutableArray<(string Domain, string Name, string Value)> ofDomains) => rules with
+        {
+            Tenants = new(rules.Tenants) { [tenant] = values },
+            Domains = ByOwner(ofDomains).ToDictionary(
+                static domain => domain.Key, domain => new DomainValues(tenant, domain.Value)),
+        };
 
     public ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken) =>
         _engine.ReadAsync(ReadRulesAsync, cancellationToken);
@@ -160,20 +177,10 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     private static async ValueTask<SendingRules> WithTenantAsync(
         ISqlSession session, SendingRules rules, TenantId tenant)
     {
-        var ofDomains = rules.Pools.Count == 0 ? [] : await session.ListAsync(
-            "SELECT d.name, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
-            + $"WHERE d.tenant = $1 AND s.{NamesPool}",
-            static row => (DomainName.ToAscii(row.Text(0)), row.Text(1), row.Text(2)), tenant.Value)
-            .ConfigureAwait(false);
-        return rules with
-        {
-            Tenants = new(rules.Tenants)
-            {
-                [tenant] = await ReadAsync(session, new(SendingLevel.Tenant, tenant.Value)).ConfigureAwait(false),
-            },
-            Domains = ByOwner(ofDomains).ToDictionary(
-                static domain => domain.Key, domain => new DomainValues(tenant, domain.Value)),
-        };
+        var ofDomains = rules.Pools.Count == 0 ? []
+            : await session.ListAsync(DomainPools + "$1", ReadDomainPool, tenant.Value).ConfigureAwait(false);
+        var values = await ReadAsync(session, new(SendingLevel.Tenant, tenant.Value)).ConfigureAwait(false);
+        return WithTenant(rules, tenant, values, ofDomains);
     }
 
     private static async ValueTask<Dictionary<string, string>> ReadAsync(ISqlSession session, SendingOwner of) =>

@@ -35,8 +35,11 @@ public sealed partial class CountedNode : IAsyncLifetime
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
         Remote = new() { Resolver = _dns.EndPoint, Settings = { ["Node:Name"] = "mx.far.test" } };
         await Remote.InitializeAsync();
-        await AddUsersAsync(Remote, "far.test", 1);
-        _dns.AddExchanger("far.test", 10, "mx.far.test");
+        foreach (var domain in (string[])["far.test", "farther.test"])
+        {
+            _dns.AddExchanger(await AddUsersAsync(Remote, domain, 1), 10, "mx.far.test");
+        }
+
         _dns.Add("mx.far.test", "127.0.0.1");
         _proxy = new(PostgresServer.Shared.Port);
         var database = await MigratedStore.NewDatabaseAsync(PostgresServer.Shared);

@@ -17,7 +17,7 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
     private ISqlEngine Engine => node.Service<ISqlEngine>();
 
     [Fact]
-    public async Task Changing_a_plan_of_50000_tenants_waits_for_none_and_drops_no_cached_login()
+    public async Task Changing_a_plan_of_50000_tenants_waits_for_none_and_keeps_the_budgets()
     {
         var domain = await AddTenantAsync("many", "--max-users 9");
 
@@ -51,6 +51,16 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
         Assert.Equal((0, 1), (names, limits));
         Assert.Equal(11, Assert.Single(warnings).Split("(5 of 3)").Length);
         Assert.Equal(3, (await node.Service<ITenantStore>().FindAsync("t1049999", Token))!.Limits.Users);
+
+        // Switches are cached with the logins, so they cost one more notice.
+        await node.AdminAsync("pool set many 127.0.0.78=out.example.test");
+        await WhileAsync(
+            DirectoryScope.OfTenant(domain), "SELECT FROM tenant FOR UPDATE",
+            () => node.AssertAtMostAsync(40, () => node.AdminAsync("plan set many --off dav --pool many")));
+        Assert.Equal(1, names);
+        await node.AssertAtMostAsync(6, () => RelayAsync(domain, "u0@farther.test"));
+        await node.AdminAsync("plan set many --pool inherit");
+        await node.AdminAsync("pool remove many");
     }
 
     [Fact]
@@ -78,16 +88,18 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
     {
         var domain = await AddTenantAsync("sender", "--user-per-day 1 --tenant-per-day 100");
         await node.AdminAsync($"user plan u0@{domain} sender");
-        await node.AssertAtMostAsync(6, async () =>
-        {
-            await node.SubmitAsync($"u0@{domain}", "u0@far.test");
-            await CountedNode.UntilAsync(async () => await Engine.ReadAsync(
-                session => session.NumberAsync("SELECT count(next_attempt + 0) FROM spool"), Token) == 0);
-        });
+        await node.AssertAtMostAsync(6, () => RelayAsync(domain, "u0@far.test"));
 
         await CountedNode.UntilAsync(async () => (await node.Service<UsageDayOperations>()
             .ListAsync(Caller.Host, new(domain, null, "2000-01-01", null), default, Token)).Value!.Items is
             [{ Sent: 1 }]);
+    }
+
+    private async Task RelayAsync(string domain, string recipient)
+    {
+        await node.SubmitAsync($"u0@{domain}", recipient);
+        await CountedNode.UntilAsync(async () => await Engine.ReadAsync(
+            session => session.NumberAsync("SELECT count(next_attempt + 0) FROM spool"), Token) == 0);
     }
 
     private async Task<string> AddTenantAsync(string plan, string options)
