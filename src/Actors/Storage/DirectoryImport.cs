@@ -56,6 +56,8 @@ public sealed record ImportedUser(
     internal string? DisplayName { get; init; }
 
     internal bool MustChangePassword { get; init; }
+
+    internal string? Plan { get; init; }
 }
 
 public sealed record ImportedAlias(int Line, string LocalPart, string Domain, ImmutableArray<string> Targets);

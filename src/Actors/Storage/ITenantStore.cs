@@ -28,7 +28,7 @@ public sealed record TenantTerms(
     bool IsSuspended = false, long? TotalOctets = null, int? UsersMax = null, DmarcAction Dmarc = DmarcAction.Junk,
     bool HasSearchIndex = true)
 {
-    /// <summary>The name of the plan that supplies the limits which are null here.</summary>
+    /// <summary>The name of the plan that supplies the limits which are null here. A limit of -1 lifts it.</summary>
     internal string? Plan { get; init; }
 
     internal int? DomainsMax { get; init; }

@@ -72,9 +72,9 @@ internal sealed class SettingsImportOperations(
 
     /// <summary>Returns null if all nodes would apply the values of these rows.</summary>
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster, List<SavedRow> rows) =>
-        !cluster.IsPast07 && rows.SelectMany(static row => row.Keys).Any(
-            static column => column is "host_switches_off" or "own_storage_octets" or "own_retention_days"
-                or "domains_max")
+        !cluster.IsPast07 && rows.SelectMany(static row => row).Any(
+            static column => column.Key is "host_switches_off" or "own_storage_octets" or "own_retention_days"
+                or "domains_max" || column is ("total_octets" or "users_max", "-1"))
             ? Refusal.Upgrading(
                 "Older nodes would ignore the host's switches and the tenant's own limits. Upgrade all nodes.")
             : ProviderRules.RequireUpgrade(cluster, rows)

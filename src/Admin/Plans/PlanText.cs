@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Sending;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;
 using MailCluster.Admin.Switches;
@@ -13,6 +14,7 @@ namespace MailCluster.Admin.Plans;
 internal static class PlanText
 {
     public const string None = "none";
+    public const string Inherit = "inherit";
 
     public const string FieldDescription = "The name of a plan, or none. Only the host sets it. If omitted, it stays";
 
@@ -38,16 +40,11 @@ internal static class PlanText
     public static Outcome<ServicePlan> Apply(ServicePlan plan, PlanDefinition asked)
     {
         var old = plan.Values;
-        long? users = old.Tenant.Users, domains = old.Tenant.Domains, total = old.Tenant.Octets;
+        var limits = old.Tenant;
         var (each, sending) = (old.MailboxOctets, new Dictionary<string, string>(plan.Sending));
         string[] named = [.. asked.Off ?? [], .. asked.On ?? []];
-        var refusal = asked.MaxUsers is { } a && !LimitText.TryNumber(a, int.MaxValue, out users)
-                ? Refusal.Invalid("The number of users", "Use a number of at least 1, or none.")
-            : asked.MaxDomains is { } b && !LimitText.TryNumber(b, int.MaxValue, out domains)
-                ? Refusal.Invalid("The number of domains", "Use a number of at least 1, or none.")
-            : asked.TotalStorage is { } c && !LimitText.TryStorage(c, out total)
-                ? Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.")
-            : asked.MailboxStorage is { } d && !LimitText.TryStorage(d, out each)
+        var refusal = Apply(ref limits, asked) is { } invalid ? invalid
+            : asked.MailboxStorage is { } size && !LimitText.TryStorage(size, out each)
                 ? Refusal.Invalid("The mailbox storage", $"{LimitText.SizeForms}, none or inherit is expected.")
             : Names(Bits(named)).Length != named.Length
                 ? Refusal.Invalid(
@@ -59,11 +56,29 @@ internal static class PlanText
         }
 
         var values = new PlanValues(
-            new(Limit(total), (int?)Limit(users), (int?)Limit(domains)), each,
+            WithoutNone(limits), each,
             asked.Off is null ? old.Off & ~Bits(named) : Bits(asked.Off),
             asked.On is null ? old.On & ~Bits(named) : Bits(asked.On));
         return new ServicePlan(plan.Name, values, sending);
     }
+
+    /// <summary>Changes the limits of a whole tenant that the request names.</summary>
+    public static Refusal? Apply(ref TenantLimits limits, PlanDefinition asked)
+    {
+        long? users = limits.Users, domains = limits.Domains, total = limits.Octets;
+        var refusal = asked.TotalStorage is { } size && !LimitText.TryStorage(size, out total)
+                ? Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.")
+            : Count("users", asked.MaxUsers, ref users) ?? Count("domains", asked.MaxDomains, ref domains);
+        limits = new(total, (int?)users, (int?)domains);
+        return refusal;
+
+        static Refusal? Count(string what, string? text, ref long? value) =>
+            text is null || LimitText.TryNumber(text, int.MaxValue, out value) ? null
+            : Refusal.Invalid($"The number of {what}", $"Use a number from 1 to {int.MaxValue}, or none.");
+    }
+
+    public static TenantLimits WithoutNone(TenantLimits limits) =>
+        new(Limit(limits.Octets), (int?)Limit(limits.Users), (int?)Limit(limits.Domains));
 
     private static Refusal? Apply(Dictionary<string, string> sending, SendingChange? asked)
     {
@@ -88,7 +103,7 @@ internal static class PlanText
 
     private static long? Limit(long? value) => value == MailboxLimits.None ? null : value;
 
-    private static string? Text(long? value) =>
+    public static string? Text(long? value) =>
         value == MailboxLimits.None ? None : value?.ToString(CultureInfo.InvariantCulture);
 
     private static string[] Names(UserSwitches bits) =>

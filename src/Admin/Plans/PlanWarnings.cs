@@ -12,6 +12,9 @@ internal sealed class PlanWarnings(ExcessSearch search)
 {
     public async Task OfPlanAsync(Caller caller, ServicePlan plan, CancellationToken cancel)
     {
+        caller.Warn(plan.Values is { MailboxOctets: >= 0 and < 1 << 20 } or { Tenant.Octets: < 1 << 20 }
+            ? "The plan has less than 1 MiB for mail. A size without a unit is in bytes. For no limit, use none."
+            : null);
         await OfTenantsAsync(caller, plan.Values.Tenant, ExcessSearch.OfTenantPlan, plan.Name, cancel);
         if (plan.Values.MailboxOctets >= 0)
         {
@@ -32,7 +35,7 @@ internal sealed class PlanWarnings(ExcessSearch search)
         if (terms.Plan is not null && own.OfType<string>().ToArray() is [_, ..] exceptions)
         {
             caller.Warn($"{tenant.Name} has limits of its own, which override the plan: {NameList.Write(exceptions)}. "
-                + "Set them to none to follow the plan.");
+                + "Set them to inherit to follow the plan.");
         }
 
         await OfTenantsAsync(caller, tenant.Limits, ExcessSearch.OfTenant, tenant.Id.Value, cancel);

@@ -9,8 +9,8 @@ namespace MailCluster.Admin.Provisioning;
 
 internal sealed record TenantDefinition(
     [property: Description("Default: false")] bool? Suspended = null,
-    [property: Description(LimitText.SizeForms + ", or none. Default: none")] string? TotalStorage = null,
-    [property: Description("A number of users, or none. Default: none")] string? MaxUsers = null,
+    [property: Description(LimitText.SizeForms + ", or none. Default: the plan's")] string? TotalStorage = null,
+    [property: Description("A number of users, or none. Default: the plan's")] string? MaxUsers = null,
     [property: Description(TenantView.DmarcDescription + ". Default: junk")] string? Dmarc = null,
     [property: Description(TenantView.SearchIndexDescription)] bool SearchIndex = true,
     [property: Description(PlanText.FieldDescription)] string? Plan = null,

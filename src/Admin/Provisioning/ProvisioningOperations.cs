@@ -31,8 +31,8 @@ internal sealed class ProvisioningOperations(
         Caller caller, string name, TenantDefinition wanted, CancellationToken cancellationToken)
     {
         var change = new TenantChange(
-            wanted.Suspended ?? false, wanted.TotalStorage ?? "none", wanted.MaxUsers ?? "none", wanted.Dmarc ?? "junk",
-            wanted.SearchIndex) { Plan = wanted.Plan, MaxDomains = wanted.MaxDomains };
+            wanted.Suspended ?? false, wanted.TotalStorage ?? PlanText.Inherit, wanted.MaxUsers ?? PlanText.Inherit,
+            wanted.Dmarc ?? "junk", wanted.SearchIndex) { Plan = wanted.Plan, MaxDomains = wanted.MaxDomains };
         var terms = await tenants.CheckAsync(caller, change, cancellationToken);
         if ((caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(name) ?? terms.Refusal) is { } refusal)
         {

@@ -21,18 +21,18 @@ internal static class TenantCommand
 
     private static Option<string?> TotalStorage() => new("--total-storage")
     {
-        Description = $"Limits the storage of all mailboxes together. {LimitText.SizeForms}, or none. "
+        Description = $"Limits the storage of all mailboxes together. {LimitText.SizeForms}, none or inherit. "
             + "To limit each mailbox, use 'quota set --tenant'",
     };
 
     private static Option<string?> MaxUsers() => new("--max-users")
     {
-        Description = "Limits the number of users, not counting each domain's postmaster. A number, or none",
+        Description = "Limits the number of users, not counting each domain's postmaster. A number, none or inherit",
     };
 
     private static Option<string?> MaxDomains() => new("--max-domains")
     {
-        Description = "Limits the number of domains. A number, or none. Where a limit is none, the plan's applies",
+        Description = "Limits the number of domains. A number, none, or inherit for the plan's limit",
     };
 
     private static Option<string?> Dmarc()

@@ -41,7 +41,7 @@ public sealed record TenantView(
     /// <summary>The limits that are set for the tenant itself. A form must not save those of the plan.</summary>
     internal TenantLimits Own { get; init; }
 
-    internal const string DomainsDescription = "A number of domains, or none for the plan's. If omitted, it stays";
+    internal const string DomainsDescription = "A number of domains, none or inherit. If omitted, it stays";
 
     internal const string SearchIndexDescription = "Whether a full-text index is kept to speed up IMAP searches";
 

@@ -6,7 +6,6 @@ using MailCluster.Admin.References;
 using MailCluster.Admin.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Admin.Tenants;
 
@@ -170,36 +169,15 @@ internal sealed class TenantOperations(
             HasSearchIndex = change.SearchIndex ?? terms.HasSearchIndex,
             Plan = change.Plan is null ? terms.Plan : PlanText.NameOf(change.Plan),
         };
-        if (change.TotalStorage is { } storage)
+        var limits = new TenantLimits(terms.TotalOctets, terms.UsersMax, terms.DomainsMax);
+        if (PlanText.Apply(ref limits, new(change.MaxUsers, change.MaxDomains, change.TotalStorage)) is { } invalid)
         {
-            if (!LimitText.TryStorage(storage, out var octets) || octets is null)
-            {
-                return Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.");
-            }
-
-            terms = terms with { TotalOctets = octets == MailboxLimits.None ? null : octets };
+            return invalid;
         }
 
-        if (change.MaxUsers is { } users)
-        {
-            if (!LimitText.TryNumber(users, int.MaxValue, out var number) || number is null)
-            {
-                return Refusal.Invalid("The number of users", $"Use a number from 1 to {int.MaxValue}, or none.");
-            }
-
-            terms = terms with { UsersMax = number == MailboxLimits.None ? null : (int)number };
-        }
-
-        if (change.MaxDomains is { } domains)
-        {
-            if (!LimitText.TryNumber(domains, int.MaxValue, out var number) || number is null)
-            {
-                return Refusal.Invalid("The number of domains", $"Use a number from 1 to {int.MaxValue}, or none.");
-            }
-
-            terms = terms with { DomainsMax = number == MailboxLimits.None ? null : (int)number };
-        }
-
+        // "none" is stored only as an exception to a plan, so that a later plan applies.
+        limits = terms.Plan is null ? PlanText.WithoutNone(limits) : limits;
+        terms = terms with { TotalOctets = limits.Octets, UsersMax = limits.Users, DomainsMax = limits.Domains };
         if (change.Dmarc is not { } dmarc)
         {
             return terms;

@@ -73,17 +73,18 @@ internal sealed class UserOperations(
             return weak;
         }
 
-        using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address);
+        user = user with { Plan = PlanText.NameOf(user.Plan ?? PlanText.None) };
+        using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address)
+            .Set("plan", null, user.Plan);
         if (await TryCreateAsync(caller, user, localPart, owned, password?.Value, cancellationToken))
         {
             await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
-            return user.Plan is { } plan && caller.IsHost
-                && await plans.AssignAsync(caller, user.Address, plan, CancellationToken.None) is { } unplanned
-                ? unplanned : await FindAsync(caller, user.Address, cancellationToken);
+            return await FindAsync(caller, user.Address, cancellationToken);
         }
 
         return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
-            ? Refusal.Full("The tenant is full", $"The tenant of {domain} has reached its user limit.")
+            ? await plans.CheckAsync(caller, user.Plan, cancellationToken)
+                ?? Refusal.Full("The tenant is full", $"The tenant of {domain} has reached its user limit.")
             : Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
     }
 
@@ -228,7 +229,7 @@ internal sealed class UserOperations(
         var (domain, hash) = (owned.Name, (password as ForeignPassword.Hash)?.Value.Text);
         var keys = password is null or ForeignPassword.Hash ? null
             : await KeysOfAsync(caller, password, null, cancellationToken);
-        if (hash is null && user is { Name: null, MustChangePassword: false })
+        if (hash is null && user is { Name: null, Plan: null, MustChangePassword: false })
         {
             return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
         }
@@ -236,6 +237,7 @@ internal sealed class UserOperations(
         var row = new ImportedUser(0, localPart, domain, keys, hash)
         {
             DisplayName = PersonName.Clean(user.Name),
+            Plan = user.Plan,
             MustChangePassword = user.MustChangePassword,
         };
         var import = new DirectoryImport(null, [row], []) { ConfinedTo = owned.Tenant };

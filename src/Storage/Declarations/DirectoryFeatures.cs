@@ -38,7 +38,7 @@ internal static class DirectoryFeatures
             "terms set by the host",
             OwnRow(
                 OwnerKind.Tenant, Authority.Host, Flag("is_suspended").Or(0),
-                Number("total_octets", 0, MailboxLimits.StorageOctetsMax).OrNull(), Number("users_max").OrNull(),
+                Number("total_octets", -1, MailboxLimits.StorageOctetsMax).OrNull(), Number("users_max", -1).OrNull(),
                 Number("dmarc", 0, 2).Or(1), Flag("search_index").Or(1)),
             OwnRow(OwnerKind.Domain, Authority.Host, Flag("was_claimed").Or(0)),
             OwnRow(
@@ -75,7 +75,7 @@ internal static class DirectoryFeatures
             References = [DomainReferences.Limits],
         },
         new("plan", Plan(OwnerKind.Tenant), Plan(OwnerKind.User)) { Conversion = Conversions.OfMailbox },
-        new("domain limit", OwnRow(OwnerKind.Tenant, Authority.Host, Number("domains_max", 1).OrNull())),
+        new("domain limit", OwnRow(OwnerKind.Tenant, Authority.Host, Number("domains_max", -1).OrNull())),
         new("storage warning", OfTenant("storage_warning").Transient("it only prevents a second warning")),
         new("the tenant's own quota", OwnQuota(OwnerKind.Domain), OwnQuota(OwnerKind.User))
         {

@@ -23,7 +23,8 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     /// <summary>Returns a row if the tenant has only a user limit, and has all domains that come with it.</summary>
     private const string IsFull =
         "SELECT t.id FROM tenant t, (SELECT count(*) AS claimed FROM domain WHERE tenant = $1 AND was_claimed = 1) d "
-        + $"WHERE t.id = $1 AND {PlanSql.DomainsMax} IS NULL AND d.claimed >= {PlanSql.UsersMax} AND d.claimed >= $2";
+        + $"WHERE t.id = $1 AND coalesce(t.domains_max, {PlanSql.DomainsMax}) IS NULL "
+        + $"AND d.claimed >= {PlanSql.UsersMax} AND d.claimed >= $2";
 
     private const string Rows =
         "SELECT c.tenant, t.name, c.name, c.proof, c.created FROM domain_claim c JOIN tenant t ON t.id = c.tenant WHERE ";

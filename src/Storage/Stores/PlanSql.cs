@@ -9,10 +9,14 @@ internal static class PlanSql
     public const string OfTenant = "FROM service_plan sp WHERE sp.name = t.plan";
     public const string OfAccount = "FROM service_plan sp WHERE sp.name = a.plan";
 
-    // The tenant's limits in force. NULL means unlimited.
-    public const string TotalOctets = $"coalesce(t.total_octets, (SELECT sp.total_octets {OfTenant}))";
-    public const string UsersMax = $"CAST(coalesce(t.users_max, (SELECT sp.users_max {OfTenant})) AS bigint)";
-    public const string DomainsMax = $"CAST(coalesce(t.domains_max, (SELECT sp.domains_max {OfTenant})) AS bigint)";
+    // The tenant's limits in force. NULL means unlimited. In the tenant's row, -1 lifts the plan's limit.
+    public const string TotalOctets = $"nullif(coalesce(t.total_octets, (SELECT sp.total_octets {OfTenant})), -1)";
+
+    public const string UsersMax =
+        $"CAST(nullif(coalesce(t.users_max, (SELECT sp.users_max {OfTenant})), -1) AS bigint)";
+
+    public const string DomainsMax =
+        $"CAST(nullif(coalesce(t.domains_max, (SELECT sp.domains_max {OfTenant})), -1) AS bigint)";
 
     // The quotas for each mailbox.
     public const string TenantQuota = $"(SELECT sp.storage_octets {OfTenant})";

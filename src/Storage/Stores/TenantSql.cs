@@ -8,10 +8,10 @@ internal static class TenantSql
     public const string List = Columns + "WHERE t.folded > $1 ORDER BY t.folded LIMIT $2";
 
     public const string Set =
-        "UPDATE tenant SET is_suspended = CAST($1 AS integer), total_octets = nullif(CAST($2 AS bigint), -1), "
-        + "users_max = CAST(nullif(CAST($3 AS bigint), -1) AS integer), dmarc = CAST($4 AS integer), "
+        "UPDATE tenant SET is_suspended = CAST($1 AS integer), total_octets = $2, "
+        + "users_max = $3, dmarc = CAST($4 AS integer), "
         + "search_index = CAST($5 AS integer), plan = nullif($7, ''), "
-        + "domains_max = CAST(nullif(CAST($8 AS bigint), -1) AS integer) WHERE folded = $6";
+        + "domains_max = $8 WHERE folded = $6";
 
     public const string Dmarc = "SELECT CAST(dmarc AS bigint) FROM tenant WHERE id = $1";
 
@@ -41,8 +41,8 @@ internal static class TenantSql
         UsersLeft.Replace("t.id = $1", "t.folded = $1", StringComparison.Ordinal);
 
     private const string Columns =
-        "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), coalesce(t.total_octets, -1), "
-        + "CAST(coalesce(t.users_max, -1) AS bigint), CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
+        "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), t.total_octets, "
+        + "t.users_max, CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
         + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id), t.requires_second_factor, "
         + $"coalesce(t.permanent_id, t.id), {HostLockSql.OfTenant}, t.plan, t.domains_max, "
         + $"{PlanSql.TotalOctets}, {PlanSql.UsersMax}, {PlanSql.DomainsMax} FROM tenant t ";

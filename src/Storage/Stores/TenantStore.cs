@@ -165,17 +165,17 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
 
     internal static async ValueTask SetAsync(ISqlSession session, string name, TenantTerms terms) =>
         _ = await session.RunAsync(
-            TenantSql.Set, terms.IsSuspended ? 1L : 0L, terms.TotalOctets ?? -1, (long)(terms.UsersMax ?? -1),
+            TenantSql.Set, terms.IsSuspended ? 1L : 0L, terms.TotalOctets, terms.UsersMax,
             (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name), terms.Plan ?? "",
-            (long)(terms.DomainsMax ?? -1)).ConfigureAwait(false);
+            terms.DomainsMax).ConfigureAwait(false);
 
     private static TenantState State(ISqlRow row) => new(
         new TenantId(row.Number(0)),
         row.Text(1),
         new TenantTerms(
             row.Number(2) != 0,
-            row.Number(3) is >= 0 and var octets ? octets : null,
-            row.Number(4) is >= 0 and var users ? (int)users : null,
+            row.NumberOrNull(3),
+            (int?)row.NumberOrNull(4),
             (DmarcAction)row.Number(5),
             row.Number(6) != 0)
         {

@@ -57,9 +57,10 @@ internal static class UserImport
                 domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
         }
 
-        if (await FindTerminatedAsync(session, plan).ConfigureAwait(false) is { } ended)
+        if ((await FindTerminatedAsync(session, plan).ConfigureAwait(false)
+            ?? await HoldPlansAsync(session, import).ConfigureAwait(false)) is { } fault)
         {
-            return new ImportResult(0, 0, 0, 0, [ended]);
+            return new ImportResult(0, 0, 0, 0, [fault]);
         }
 
         foreach (var tenant in plan.Domains.Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
@@ -195,7 +196,7 @@ internal static class UserImport
                 user => new NewAccount(
                     user.LocalPart, user.Keys, user.ForeignHash, user.Suspended ? import.SuspensionsBy : Party.None,
                     QuotaOf(user, Party.Host), OwnStorageOctets: QuotaOf(user, Party.Tenant),
-                    DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword)),
+                    DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword, Plan: user.Plan)),
             now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
@@ -210,6 +211,22 @@ internal static class UserImport
         return record;
 
         long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
+    }
+
+    private static async ValueTask<ImportFault?> HoldPlansAsync(ISqlSession session, DirectoryImport import)
+    {
+        foreach (var user in import.Users.Where(static user => user.Plan is not null))
+        {
+            if (!await PlanStore.HoldAsync(session, user.Plan).ConfigureAwait(false))
+            {
+                return new(user.Line, $"there is no plan {user.Plan}");
+            }
+
+            // Nodes cache whether any user has sending limits.
+            DirectorySession.Announce(session, SendingStore.Notice);
+        }
+
+        return null;
     }
 
     /// <summary>Users who are imported into a terminated tenant would be erased with it.</summary>

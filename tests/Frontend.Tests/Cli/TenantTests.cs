@@ -72,7 +72,7 @@ public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("The tenant exists", "tenant", "add", "DEMO2")]
     [InlineData("The tenant's name is not valid", "tenant", "add", " ")]
     [InlineData("The total storage is not valid", "tenant", "set", "demo2", "--total-storage", "ten")]
-    [InlineData("The total storage is not valid", "tenant", "set", "demo2", "--total-storage", "inherit")]
+    [InlineData("The total storage is not valid", "tenant", "set", "demo2", "--total-storage", "plenty")]
     [InlineData("The number of users is not valid", "tenant", "set", "demo2", "--max-users", "0")]
     [InlineData("There is no tenant nobody.", "tenant", "suspend", "nobody")]
     [InlineData("There is no tenant nobody.", "usage", "--tenant", "nobody")]

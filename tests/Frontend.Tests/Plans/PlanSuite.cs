@@ -157,12 +157,64 @@ public abstract class PlanSuite(SignOnNode node)
         Has(await node.OkAsync($"tenant show {d}"), "Domains\t1 of 1");
     }
 
+    [Fact]
+    public async Task None_lifts_the_limits_of_the_plan_also_after_an_import_until_a_put_omits_them()
+    {
+        var (d, path) = (await node.AddTenantAsync(), node.NewPath());
+        using var host = new PartyClient(node, "host", node.Running.TokenFile);
+        var lift = $"tenant set {d} --max-users none --max-domains none --total-storage unlimited";
+        await node.OkAsync($"plan set {d} --max-users 2 --max-domains 1 --total-storage 1K");
+        await node.OkAsync(lift);
+        await node.OkAsync($"tenant set {d} --plan {d}");
+        Assert.Equal("2,1,1024", await LimitsAsync());
+
+        await node.OkAsync(lift);
+        Assert.Equal(",,", await LimitsAsync());
+        await node.AppendAsync($"ann@{d}", "INBOX", [new string('x', 900), new string('y', 900)]);
+        foreach (var line in (string[])
+        [
+            $"user add cy@{d}", $"export tenant {d} {path}", $"domain remove {d} --with-users", $"tenant remove {d}",
+            $"import export {path} --trust", $"domain add b.{d} --tenant {d}",
+        ])
+        {
+            await node.OkAsync(line);
+        }
+
+        Assert.Equal(",,", await LimitsAsync());
+        Assert.True(await host.SendAsync("PUT", $"tenants/{d}", "{'maxDomains':'inherit'}"));
+        Assert.Equal("2,1,1024", await LimitsAsync());
+
+        async Task<string> LimitsAsync()
+        {
+            var tenant = await host.GetAsync($"tenants/{d}");
+            return $"{tenant["maxUsers"]},{tenant["maxDomains"]},{tenant["totalOctets"]}";
+        }
+    }
+
+    [Fact]
+    public async Task A_new_user_gets_the_plan_in_the_same_commit()
+    {
+        var d = await node.AddTenantAsync();
+        await node.OkAsync($"plan set {d}");
+
+        await node.OkAsync($"user add cy@{d} --plan {d}");
+
+        Assert.Equal(["user.add"], await node.SqlAsync("SELECT action FROM audit WHERE target = $1", $"cy@{d}"));
+        Has(await node.OkAsync($"user plan cy@{d}"), d);
+    }
+
+    [Theory]
+    [InlineData("--mailbox-storage 500")]
+    [InlineData("--total-storage 0")]
+    public async Task A_size_that_leaves_no_room_for_mail_causes_a_warning(string size) =>
+        Has(await node.OkAsync($"plan set {node.NewName()} {size}"), "without a unit");
+
     [Theory]
     [InlineData("plan set none", "The name")]
     [InlineData("plan set a=b", "The name")]
     [InlineData("plan set bad --max-users 0", "number of users")]
     [InlineData("plan set bad --mailbox-storage much", "mailbox storage")]
-    [InlineData("plan set bad --off visible", "list of switches")]
+    [InlineData("plan set bad --off fax", "list of switches")]
     [InlineData("plan set bad --off dav --on dav", "list of switches")]
     [InlineData("plan show bad", "There is no plan bad")]
     [InlineData("tenant usage --from 2026-02-30", "The period")]
