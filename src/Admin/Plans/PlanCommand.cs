@@ -2,6 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;
+using MailCluster.Admin.Switches;
 using MailCluster.Shared.Mailboxes;
 using static System.FormattableString;
 
@@ -39,7 +40,7 @@ internal static class PlanCommand
         var total = Value("--total-storage", $"Limits a tenant's mailboxes together. {LimitText.SizeForms}, or none");
         var each = Value("--mailbox-storage", "Limits each mailbox. A size, or none");
         var off = Value("--off", "Lists all switches that are off, separated by commas, or none: "
-            + string.Join(", ", PlanText.Switches.Select(static one => one.Name)));
+            + string.Join(", ", NamedSwitch.All.Select(static one => one.Name)));
         var on = Value("--on", "Lists all switches that are on for a user, even if the tenant's plan has them off");
         var command = new Command("set", "Adds a plan, or changes the given values. The value \"inherit\" removes one")
         {

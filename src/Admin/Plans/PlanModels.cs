@@ -15,7 +15,7 @@ internal sealed record PlanDefinition(
     string? TotalStorage = null,
     [property: Description("Each mailbox. " + LimitText.SizeForms + ", none or inherit")] string? MailboxStorage = null,
     [property: Description("The pools and limits that a tenant can have")] SendingChange? Sending = null,
-    [property: Description("All switches that the plan turns off; see the switches of a user, except visible")]
+    [property: Description("All switches that the plan turns off; see the switches of a user")]
     IReadOnlyList<string>? Off = null,
     [property: Description("All switches that a user's plan turns on although the tenant's plan turns them off")]
     IReadOnlyList<string>? On = null);

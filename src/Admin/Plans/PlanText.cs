@@ -18,10 +18,6 @@ internal static class PlanText
 
     public const string FieldDescription = "The name of a plan, or none. Only the host sets it. If omitted, it stays";
 
-    /// <summary>A change of "visible" would have to restart the address book of each tenant with the plan.</summary>
-    public static readonly NamedSwitch[] Switches =
-        Array.FindAll(NamedSwitch.All, static one => one.Bit != UserSwitches.Visible);
-
     public static readonly SendingSetting[] Settings = [.. SendingSetting.All.Where(static one => one.IsForPlans)];
 
     /// <summary>Returns the stored form of a name, or null for "none".</summary>
@@ -107,8 +103,8 @@ internal static class PlanText
         value == MailboxLimits.None ? None : value?.ToString(CultureInfo.InvariantCulture);
 
     private static string[] Names(UserSwitches bits) =>
-        [.. Switches.Where(one => bits.HasFlag(one.Bit)).Select(static one => one.Name)];
+        [.. NamedSwitch.All.Where(one => bits.HasFlag(one.Bit)).Select(static one => one.Name)];
 
-    private static UserSwitches Bits(IReadOnlyList<string> names) => Switches
+    private static UserSwitches Bits(IReadOnlyList<string> names) => NamedSwitch.All
         .Where(one => names.Contains(one.Name)).Aggregate(UserSwitches.None, static (bits, one) => bits | one.Bit);
 }

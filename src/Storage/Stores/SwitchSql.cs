@@ -28,7 +28,8 @@ internal static class SwitchSql
         + $"(t.switches_off & (~o.switches_on)) | ((t.host_switches_off | {UserPlanned}o.plan), {Planned})) "
         + "& (~o.host_switches_on)) FROM tenant t WHERE t.id = abs(o.tenant)), 0))";
 
-    private const string Planned = $"({OfPlan} & (~t.host_switches_on))";
+    /// <summary>For the plan of the tenant "t", without the host's exceptions.</summary>
+    public const string Planned = $"({OfPlan} & (~t.host_switches_on))";
 
     private const string UserPlanned =
         $"coalesce((SELECT up.switches_off | ({Planned} & (~up.switches_on)) FROM service_plan up WHERE up.name = ";

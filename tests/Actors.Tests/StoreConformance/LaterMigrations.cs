@@ -59,7 +59,7 @@ internal static class LaterMigrations
         + "DROP TRIGGER book_of_deleted_address; DROP TRIGGER book_of_updated_address; "
         + "DROP TRIGGER book_of_hidden_account; DROP TRIGGER book_of_hidden_tenant; "
         + "DROP TRIGGER book_of_host_account; DROP TRIGGER book_of_host_tenant; DROP TRIGGER clear_suspension; "
-        + "DROP TRIGGER delete_group; DROP TRIGGER delete_group_address; "
+        + "DROP TRIGGER book_of_account_plan; DROP TRIGGER delete_group; DROP TRIGGER delete_group_address; "
         + "DROP TRIGGER usage_of_moved_account; ";
 
     /// <inheritdoc cref="UndoSqliteTriggers"/>

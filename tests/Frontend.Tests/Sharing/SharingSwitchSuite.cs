@@ -132,6 +132,28 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
     }
 
     [Fact]
+    public async Task Plans_hide_users_and_synchronized_address_books_follow()
+    {
+        var d = await node.AddTenantAsync();
+        using var ann = node.DavOf($"ann@{d}");
+        await node.OkAsync($"plan set {d} --off visible");
+        await node.OkAsync($"plan set u.{d} --on visible");
+        await node.OkAsync($"user plan ann@{d} u.{d}");
+        foreach (var (line, isVisible) in new[]
+        {
+            ($"tenant set {d} --plan {d}", false), ($"user plan bob@{d} u.{d}", true),
+            ($"plan set u.{d} --on none", false), ($"plan set {d} --off none", true),
+            ($"plan set {d} --off visible", false), ($"tenant switches {d} --visible on", true),
+        })
+        {
+            var token = (await ann.SyncAsync(BookOf(ann)))["sync-token"];
+            await node.OkAsync(line);
+            Assert.Matches(isVisible ? "^book search principal busy" : "^$", await FindAsync(ann, $"bob@{d}"));
+            Assert.Matches("valid-sync-token|href", (await ann.SyncAsync(BookOf(ann), token)).Text);
+        }
+    }
+
+    [Fact]
     public async Task The_choices_of_a_large_tenant_are_bounded_and_can_be_searched()
     {
         var d = await node.AddTenantAsync();

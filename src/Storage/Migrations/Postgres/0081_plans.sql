@@ -46,3 +46,7 @@ CREATE TABLE daily_usage (
 );
 
 CREATE INDEX daily_usage_tenant ON daily_usage (permanent_id, day);
+
+-- A user's plan can hide the user in the tenant's address book.
+CREATE TRIGGER book_of_account_plan AFTER UPDATE OF plan ON account FOR EACH ROW
+    WHEN (NEW.plan IS DISTINCT FROM OLD.plan) EXECUTE FUNCTION log_tenant_book();

@@ -52,3 +52,10 @@ CREATE INDEX tenant_plan ON tenant (plan, id) WHERE plan IS NOT NULL;
 CREATE INDEX tenant_limited ON tenant (id) WHERE plan IS NOT NULL OR total_octets IS NOT NULL;
 CREATE INDEX account_plan ON account (plan) WHERE plan IS NOT NULL;
 CREATE INDEX account_tenant_plan ON account (tenant, plan) WHERE plan IS NOT NULL;
+
+-- A user's plan can hide the user in the tenant's address book.
+CREATE TRIGGER book_of_account_plan AFTER UPDATE OF plan ON account WHEN NEW.plan IS NOT OLD.plan
+BEGIN
+    INSERT INTO tenant_book_change (tenant, version, entry)
+    SELECT tenant, version + 1, NEW.id FROM tenant_book_change WHERE tenant = NEW.tenant ORDER BY version DESC LIMIT 1;
+END;

@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -20,7 +23,17 @@ internal sealed record BookChange(long Version, long Stamp, long Entry);
 /// </summary>
 internal sealed class TenantBookStore(ISqlEngine engine)
 {
-    private const string Changes = "SELECT version, stamp, entry FROM tenant_book_change WHERE tenant = $1 ";
+    /// <summary>
+    /// Lists what the plans in this tenant say about visibility. A change of a plan cannot restart the logs of all its
+    /// tenants, so this is mixed into the stamps, which then no longer match those that clients have.
+    /// </summary>
+    private const string Plans =
+        "(SELECT string_agg(v.state, ' ') FROM (SELECT p.name || '=' || (p.switches_off & 256) AS state "
+        + "FROM service_plan p WHERE ((p.switches_off | p.switches_on) & 256) <> 0 "
+        + "AND (SELECT 1 FROM account a WHERE a.tenant = $1 AND a.plan = p.name LIMIT 1) = 1 "
+        + $"UNION ALL SELECT 'hidden' FROM tenant t WHERE t.id = $1 AND ({SwitchSql.Planned} & 256) <> 0) v)";
+
+    private const string Changes = $"SELECT version, stamp, entry, {Plans} FROM tenant_book_change WHERE tenant = $1 ";
 
     private const string Groups =
         "SELECT -g.id, g.name, (SELECT min(l.local_part || '@' || d.name) FROM group_address l "
@@ -83,7 +96,11 @@ internal sealed class TenantBookStore(ISqlEngine engine)
                 "UPDATE tenant SET address_book = $2 WHERE id = $1", tenant.Value, isOn ? 1L : 0L),
             cancellationToken);
 
-    private static BookChange ReadChange(ISqlRow row) => new(row.Number(0), row.Number(1), row.Number(2));
+    private static BookChange ReadChange(ISqlRow row) => new(
+        row.Number(0), (row.TextOrNull(3)?.Split(' ') ?? []).Aggregate(row.Number(1), Mix), row.Number(2));
+
+    private static long Mix(long stamp, string state) =>
+        stamp ^ BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(state)));
 
     private ValueTask<ImmutableArray<BookEntry>> ListAsync(
         string sql, object[] values, CancellationToken cancellationToken) => engine.ReadAsync(
