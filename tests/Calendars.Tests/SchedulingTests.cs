@@ -183,6 +183,19 @@ public sealed class SchedulingTests : MeetingCalendars
         Assert.False(InvitationMail.IsMailable("a@example.org>\r\nRCPT TO:<b"));
     }
 
+    [Fact]
+    public void The_mail_is_in_the_authors_language_and_keeps_the_title()
+    {
+        var message = Edit(Host, meeting => meeting.Master!.Set("SUMMARY", "Save")).Single();
+        var german = new Actors.Translations.LanguageCatalog("de").Choose();
+
+        var data = InvitationMail.Write(message, Host, [First], false, DateTimeOffset.UnixEpoch, language: german);
+
+        using var mail = MimeKit.MimeMessage.Load(new MemoryStream(data), TestContext.Current.CancellationToken);
+        Assert.Equal("Aktualisierte Einladung: Save", mail.Subject);
+        Assert.Contains("Wann: 05.01.2026, 10:00", mail.TextBody, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("Subject: a long header, which is longer than the scanner's tail\r\nContent-Type: text/calendar", true)]
     [InlineData("--b\nCONTENT-TYPE:\r\n\tTEXT/CALENDAR; method=REPLY\r\n\r\nBEGIN:VCALENDAR and so on and on", true)]

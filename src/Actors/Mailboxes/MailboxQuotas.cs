@@ -36,7 +36,7 @@ public sealed record MailboxQuota(string Address, EffectiveLimits Limits, Tenant
 {
     internal MoveState Move { get; init; }
 
-    /// <summary>The tag of the user's language, or else of the tenant's, or null.</summary>
+    /// <summary>The language tag of the user, or else of the last browser or the tenant, or null.</summary>
     internal string? Language { get; init; }
 }
 

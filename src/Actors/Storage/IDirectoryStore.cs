@@ -59,6 +59,9 @@ public sealed record AccountRecord(
     /// <summary>The tag of the language that the user has chosen, or null.</summary>
     internal string? Language { get; init; }
 
+    /// <summary>The browser's language at the last login, or null if it agreed with the tenant or the host.</summary>
+    internal string? BrowserLanguage { get; init; }
+
     /// <summary>The tag of the tenant's language, or null.</summary>
     internal string? TenantLanguage { get; init; }
 

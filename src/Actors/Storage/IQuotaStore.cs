@@ -31,7 +31,7 @@ public sealed record LimitLevels(
 {
     internal MoveState Move { get; init; }
 
-    /// <summary>The tag of the user's language, or else of the tenant's, or null.</summary>
+    /// <summary>The language tag of the user, or else of the last browser or the tenant, or null.</summary>
     internal string? Language { get; init; }
 
     /// <summary>The tenant's own values for the domain. The public properties have those of the host.</summary>

@@ -7,7 +7,12 @@ internal sealed class LanguageCatalog
 {
     private const int FilesMax = 200;
     private const int FileBytesMax = 4 * 1024 * 1024;
+    private const int ProblemsPerFileMax = 20;
     private const string GermanTag = "de";
+
+    /// <summary>Browsers, gettext and Weblate use different tags for these written languages.</summary>
+    private static readonly string[][] s_synonyms =
+        [["zh-Hant", "zh-TW", "zh-HK", "zh-MO"], ["zh-Hans", "zh-CN", "zh-SG", "zh"], ["nb", "nb-NO", "no"]];
 
     private static readonly Lazy<PoFile> s_german = new(static () =>
     {
@@ -98,10 +103,11 @@ internal sealed class LanguageCatalog
         for (var tag = name is null ? null : Language.TagOf(name); tag is not null; tag = ParentOf(tag))
         {
             var prefix = $"{tag}-";
-            if ((_languages.GetValueOrDefault(tag) ?? _languages
-                .FirstOrDefault(other => other.Key.StartsWith(prefix, StringComparison.Ordinal)).Value) is { } found)
+            var candidates = (s_synonyms.FirstOrDefault(group => group.Contains(tag)) ?? []).Prepend(tag)
+                .Concat(_languages.Keys.Where(other => other.StartsWith(prefix, StringComparison.Ordinal)));
+            if (candidates.FirstOrDefault(_languages.ContainsKey) is { } found)
             {
-                return found.Value;
+                return _languages[found].Value;
             }
         }
 
@@ -117,6 +123,19 @@ internal sealed class LanguageCatalog
         .. _files.GetValueOrDefault(tag) ?? [],
     ];
 
+    private List<Translation> Load(string path)
+    {
+        List<string> problems = [];
+        var texts = ReadFile(path, problems);
+        _problems.AddRange(problems.Take(ProblemsPerFileMax));
+        if (problems.Count - ProblemsPerFileMax is > 0 and var more)
+        {
+            _problems.Add(FormattableString.Invariant($"{path}: 'mailcluster language check' lists {more} more."));
+        }
+
+        return texts;
+    }
+
     private void ReadFolder(string folder)
     {
         try
@@ -126,7 +145,7 @@ internal sealed class LanguageCatalog
             foreach (var path in paths.Order(StringComparer.Ordinal).Take(FilesMax))
             {
                 // Poedit offers de_DE for German. As in gettext's msginit, that stands for the language itself.
-                if (TagOfFile(path, _problems) is { } tag && ReadFile(path, _problems) is [_, ..] texts
+                if (TagOfFile(path, _problems) is { } tag && Load(path) is [_, ..] texts
                     && !_files.TryAdd(tag.Split('-') is [var language, var region]
                         && language.Equals(region, StringComparison.OrdinalIgnoreCase) ? language : tag, texts))
                 {

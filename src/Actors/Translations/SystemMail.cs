@@ -17,9 +17,8 @@ internal sealed class SystemMail(LanguageCatalog languages, Provider provider)
 
     public Provider Provider => provider;
 
-    /// <param name="browser">The language of the request that causes the mail, if there is one.</param>
-    public Language LanguageOf(AccountRecord? user, string? browser = null) =>
-        languages.Choose(user?.Language, browser, user?.TenantLanguage);
+    public Language LanguageOf(AccountRecord? user) =>
+        languages.Choose(user?.Language, user?.BrowserLanguage, user?.TenantLanguage);
 
     /// <summary>Writes a notice that no autoresponder answers (RFC 3834 §5).</summary>
     /// <param name="paragraphs">Already translated, like the subject; see <see cref="Language.Paragraph"/>.</param>

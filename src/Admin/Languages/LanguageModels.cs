@@ -9,7 +9,8 @@ internal sealed record NewLanguage(
 
 internal sealed record LanguageView(
     [property: Description("The chosen tag; empty if there is no choice")] string Language,
-    [property: Description("The language of system mail, which may come from the tenant or the host")] string InEffect,
+    [property: Description("The language of system mail, which may come from the last browser, the tenant or the host")]
+    string InEffect,
     [property: Description("The languages that this node has")] IReadOnlyList<LanguageOption> Available);
 
 internal sealed record LanguageOption(string Tag, string Name);

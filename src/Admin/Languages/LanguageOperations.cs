@@ -1,4 +1,5 @@
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
@@ -14,11 +15,11 @@ internal sealed class LanguageOperations(
 {
     public Task<Outcome<LanguageView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel)
-            .SelectAsync(user => ViewOf(user.Language, user.TenantLanguage));
+            .SelectAsync(user => ViewOf(user.Language, user.BrowserLanguage, user.TenantLanguage));
 
     public Task<Outcome<LanguageView>> FindTenantAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel)
-            .RunAsync<LanguageView>(async tenant => ViewOf(await store.FindAsync(tenant.Id, cancel), null));
+            .RunAsync<LanguageView>(async tenant => ViewOf(await store.FindAsync(tenant.Id, cancel)));
 
     public Task<Refusal?> SetUserAsync(Caller caller, string address, string language, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeMailbox, address, cancel).Validate(() => Check(language))
@@ -35,6 +36,32 @@ internal sealed class LanguageOperations(
             quotas.Forget(user.Id.Mailbox);
             return Refusal.From(change, "user", address);
         });
+
+    /// <summary>Keeps the language of a user's browser for mail. Only a change costs a round trip.</summary>
+    public async Task RememberBrowserAsync(Login login, IEnumerable<string?> wanted, CancellationToken cancel)
+    {
+        var found = wanted.Select(mail.Languages.Find).FirstOrDefault(static language => language is not null);
+        var tag = found == mail.Languages.Choose(login.Languages.Tenant) ? null : found?.Tag;
+        if (found is null || tag == login.Languages.Browser)
+        {
+            return;
+        }
+
+        try
+        {
+            _ = await lookup.User(login.Caller, Permission.ChangeMailbox, login.Caller.Name, cancel)
+                .RunAsync(async user =>
+                {
+                    await store.SetOfBrowserAsync(user, tag, cancel);
+                    quotas.Forget(user.Id.Mailbox);
+                    return null;
+                });
+        }
+        catch (StoreUnavailableException)
+        {
+            // The login has succeeded, and the next one tries again.
+        }
+    }
 
     public Task<Refusal?> SetTenantAsync(Caller caller, string name, string language, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancel).Validate(() => Check(language))
@@ -55,7 +82,7 @@ internal sealed class LanguageOperations(
             "The language",
             $"Use one of these languages: {string.Join(", ", mail.Languages.All.Select(static each => each.Tag))}.");
 
-    private LanguageView ViewOf(string? own, string? inherited) => new(
-        own ?? "", mail.Languages.Choose(own, inherited).Tag,
+    private LanguageView ViewOf(string? own, params string?[] inherited) => new(
+        own ?? "", mail.Languages.Choose([own, .. inherited]).Tag,
         [.. mail.Languages.All.Select(static each => new LanguageOption(each.Tag, each.Name))]);
 }

@@ -31,8 +31,8 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
     /// <inheritdoc cref="AccountRecord.PermanentId"/>
     public long PermanentId { get; init; }
 
-    /// <summary>The tags of the languages that a mailbox user and the user's tenant have chosen.</summary>
-    public (string? Own, string? Tenant) Languages { get; init; }
+    /// <summary>The tags of the languages of a mailbox user, the last browser and the tenant.</summary>
+    public (string? Own, string? Browser, string? Tenant) Languages { get; init; }
 
     /// <inheritdoc cref="AccountRecord.VoidBefore"/>
     public DateTimeOffset? VoidBefore { get; init; }
@@ -160,7 +160,7 @@ internal sealed class Authenticator(
     {
         ProviderSubject = user.ProviderSubject,
         PermanentId = user.PermanentId,
-        Languages = (user.Language, user.TenantLanguage),
+        Languages = (user.Language, user.BrowserLanguage, user.TenantLanguage),
         VoidBefore = user.VoidBefore,
         RequiresProvider = user.RequiresProvider,
     };

@@ -68,7 +68,10 @@ internal sealed class AccountMail(
         if (await HasRoomAsync(charges, cancellationToken))
         {
             var language = writer.Languages.Choose(
-                [person.User?.Language, .. message.Requester?.Languages ?? [], message.State.Language]);
+            [
+                person.User?.Language, .. message.Requester?.Languages ?? [], person.User?.BrowserLanguage,
+                message.State.Language,
+            ]);
             var ((subject, text), body) = (TextOf(message, language), bodies.NextId());
             var written = writer.Write(language, await SenderAsync(cancellationToken), to, subject, text, body, now);
             var origin = MailOrigin.Generated(OriginKind.Account, tenant, person.User?.Id ?? default);

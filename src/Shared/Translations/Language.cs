@@ -16,6 +16,9 @@ internal sealed class Language
     private const int LineLengthMax = 76;
     private const int SentencesMax = 20;
 
+    /// <summary>A longer message quotes a user's text. Trying each run of its sentences would be costly.</summary>
+    private const int SplitLengthMax = 2000;
+
     /// <summary>A msgid with less text around its placeholders could match another message by chance.</summary>
     private const int PatternLengthMin = 13;
 
@@ -104,6 +107,11 @@ internal sealed class Language
             return english;
         }
 
+        if (english.Length > SplitLengthMax)
+        {
+            return Recognize(english, isStrict: false) ?? english;
+        }
+
         var pieces = english.Split(". ", SentencesMax);
         string[] sentences = [.. pieces[..^1].Select(static piece => $"{piece}."), pieces[^1]];
         List<string> done = [];
@@ -118,13 +126,14 @@ internal sealed class Language
                 end--;
             }
 
-            // The full stop may be part of a value, as in "Dr. Lee".
+            // The full stop may be part of a value, as in "Dr. Lee". A single word after it is no sentence of ours.
+            known = start > 0 && !sentences[start].Contains(' ', StringComparison.Ordinal) ? null : known;
             if (known is null && Recognize(english, isStrict: false) is { } whole)
             {
                 return whole;
             }
 
-            done.Add(known ?? sentences[start]);
+            done.Add(known ?? string.Join(' ', sentences[start..end]));
         }
 
         return string.Join(' ', done);
@@ -146,7 +155,7 @@ internal sealed class Language
     /// <param name="isStrict">True if no value may reach into the next sentence.</param>
     private string? Recognize(string english, bool isStrict)
     {
-        if (Find(english) is { } exact)
+        if (_texts.TryGetValue(english, out var exact))
         {
             return exact.Forms[0];
         }
@@ -154,7 +163,8 @@ internal sealed class Language
         foreach (var (id, parts) in _patterns)
         {
             if (Placeholders.Match(parts, english) is { } values
-                && !(isStrict && values.Any(static value => value.Contains(". ", StringComparison.Ordinal))))
+                && !(isStrict && values.Any(static value => value.Contains(". ", StringComparison.Ordinal)))
+                && Placeholders.Of(id).Zip(values).All(static x => x is not ("{number}", [< '0' or > '9', ..])))
             {
                 return Text(id, [.. Placeholders.Of(id).Zip(values, (name, x) => name == "{reason}" ? Text(x) : x)]);
             }

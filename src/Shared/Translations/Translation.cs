@@ -55,13 +55,13 @@ internal sealed record Translation(string Id, string[] Forms, PluralRule Rule)
         // A plural form may spell the number out.
         var missing = wanted.Except(given).FirstOrDefault(name => entry.PluralId is null || name != Count);
         var lengthMax = Math.Max(entry.Id.Length, 20) * GrowthMax;
-        return given.Except(wanted).FirstOrDefault() is { } unknown
+        return form.Length > lengthMax ? Invariant($"Use at most {lengthMax} characters.")
+            : given.Except(wanted).FirstOrDefault() is { } unknown
                 ? $"The English text has no placeholder {OneLine(unknown)}."
             : missing is not null ? $"The placeholder {missing} is missing."
             : Brackets(entry.Id) == "[]" && Brackets(form) != "[]" ? "Put the words of the link between [ and ]."
-            : form.Length > lengthMax ? Invariant($"Use at most {lengthMax} characters.")
-            : entry.Id == Language.SampleNumber && OneLine(form) is not ['1', .., '2', '3', '4', _, '5']
-                ? "Change only the separators of this number."
+            : entry.Id == Language.SampleNumber && (OneLine(form) is not ['1', .., '2', '3', '4', _, '5']
+                || form.Count(char.IsAsciiDigit) != 5) ? "Change only the separators of this number."
             : null;
     }
 

@@ -65,7 +65,8 @@ internal static class DirectoryFeatures
         new(
             "language",
             OwnRow(OwnerKind.Tenant, Authority.Tenant, Text("language").OrNull()),
-            OwnRow(OwnerKind.User, Authority.Tenant, Text("language").OrNull()))
+            OwnRow(
+                OwnerKind.User, Authority.Tenant, Text("language").OrNull(), Text("browser_language").OrNull().Usage()))
         {
             Conversion = Conversions.OfMailbox,
         },

@@ -26,7 +26,7 @@ internal static class DirectoryReads
 
     // The types of the columns of those three queries; see SqlLookup.Columns.
     public const string DomainTypes = "nntnttn";
-    public const string AccountTypes = "nnnttbnbbnnttnntntnnnnnnntnnnttnt";
+    public const string AccountTypes = "nnnttbnbbnnttnntntnnnnnnntnnnttntt";
     public const string AliasTypes = "ntttn";
 
     private const string IdOfDomain = "(SELECT id FROM domain WHERE folded = $1)";
@@ -48,7 +48,7 @@ internal static class DirectoryReads
         + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id), a.is_shared, a.is_master, a.copies_sent, "
         + "a.provider_subject, (SELECT p.is_required FROM login_provider p WHERE p.tenant = a.tenant), "
         + "coalesce(a.permanent_id, a.id), a.void_before, a.language, t.language, "
-        + $"{HostLockSql.OfAccount}, a.plan "
+        + $"{HostLockSql.OfAccount}, a.plan, a.browser_language "
         + "FROM domain d JOIN account a ON a.domain = d.id JOIN tenant t ON t.id = a.tenant WHERE d.folded = $1 ";
 
     // A query of aliases is AliasesStart, a condition on the alias l, and AliasesEnd. It gives one row per target.
@@ -177,6 +177,7 @@ internal static class DirectoryReads
             PermanentId = row.Number(27),
             VoidBefore = row.TimeOrNull(28),
             Language = row.TextOrNull(29),
+            BrowserLanguage = row.TextOrNull(33),
             TenantLanguage = row.TextOrNull(30),
             RequiresProvider = requiresProvider,
             IsShared = isShared,

@@ -18,15 +18,22 @@ internal sealed class LanguageStore(ISqlEngine engine)
             session => session.ChangeRowAsync("UPDATE tenant SET language = $2 WHERE id = $1", tenant.Value, tag),
             cancellationToken);
 
+    public Task<DirectoryChange> SetAsync(AccountRecord user, string? tag, CancellationToken cancellationToken) =>
+        SetAsync(user, "language", tag, cancellationToken);
+
+    public Task SetOfBrowserAsync(AccountRecord user, string? tag, CancellationToken cancellationToken) =>
+        SetAsync(user, "browser_language", tag, cancellationToken);
+
     /// <remarks>
     /// The cached limits have the language too, but a user must not be able to drop those of the whole host. Another
     /// node renews them when it next looks the address up, or after <see cref="ChangeTopic.CacheLifetime"/>.
     /// </remarks>
-    public Task<DirectoryChange> SetAsync(AccountRecord user, string? tag, CancellationToken cancellationToken) =>
+    private Task<DirectoryChange> SetAsync(
+        AccountRecord user, string column, string? tag, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
             session => session.ChangeRowAsync(
-                "UPDATE account SET language = $3 WHERE id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value,
+                $"UPDATE account SET {column} = $3 WHERE id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value,
                 tag),
             cancellationToken);
 }

@@ -30,7 +30,7 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
         + $"t.id, {PlanSql.TotalOctets}, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
         + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days, "
-        + $"coalesce(a.language, t.language), {PlanSql.TenantQuota}, {PlanSql.UserQuota} "
+        + $"coalesce(a.language, a.browser_language, t.language), {PlanSql.TenantQuota}, {PlanSql.UserQuota} "
         + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
 
     public const string SetLimits = "storage_octets = $2, warning_percent = $3, retention_days = $4";

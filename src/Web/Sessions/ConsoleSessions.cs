@@ -3,6 +3,7 @@ using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Tracing;
+using MailCluster.Admin.Languages;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
 using MailCluster.Web.Hosting;
@@ -27,7 +28,7 @@ internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Cal
 /// </summary>
 internal sealed class ConsoleSessions(
     WebSessionStore store, Authenticator authenticator, LoginAttempts attempts, LoginRecorder recent,
-    ConsoleSettings settings, TimeProvider time)
+    LanguageOperations languages, ConsoleSettings settings, TimeProvider time)
 {
     private const string CookieName = "mailcluster_session";
 
@@ -98,6 +99,7 @@ internal sealed class ConsoleSessions(
             if (login.Caller.Account is { } account)
             {
                 recent.Add(account, "console", visit.Client);
+                await languages.RememberBrowserAsync(login, visit.Requester.Languages, visit.Http.RequestAborted);
             }
         }
     }

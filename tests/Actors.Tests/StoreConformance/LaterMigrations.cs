@@ -242,5 +242,6 @@ internal static class LaterMigrations
         "DROP TABLE data_key; DROP TABLE wrapped_data_key; DROP TABLE IF EXISTS master_key_holder; ";
 
     private const string UndoLanguage =
-        "ALTER TABLE account DROP COLUMN language; ALTER TABLE tenant DROP COLUMN language; ";
+        "ALTER TABLE account DROP COLUMN language; ALTER TABLE tenant DROP COLUMN language; " +
+        "ALTER TABLE account DROP COLUMN browser_language; ";
 }

@@ -249,6 +249,24 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
     }
 
     [Fact]
+    public async Task The_digest_is_in_the_users_language()
+    {
+        var domain = await Node.AddTenantAsync();
+        await Node.OkAsync($"user language ann@{domain} de");
+        await Node.OkAsync($"quarantine set {domain} --on");
+        await Node.OkAsync($"sender block bulk.test --tenant {domain}");
+        await Node.SendAsync(
+            "a@forger.test", $"ann@{domain} postmaster@{domain}", "From: x@bulk.test\nSubject: Save\n\ntext");
+
+        await Node.OkAsync($"quarantine set {domain} --digest on");
+
+        await FeedbackNode.UntilAsync(async () => await Node.ReadAsync($"ann@{domain}", "INBOX") is [_]);
+        var digest = (await Node.ReadAsync($"ann@{domain}", "INBOX"))[0];
+        Assert.Equal("Neue Nachrichten in Ihrer Quarantäne", digest.Subject);
+        Assert.Matches(@"Betreff:  Save\s+Läuft ab: \d\d\.\d\d\.\d{4}", digest.TextBody);
+    }
+
+    [Fact]
     public async Task A_full_queue_drops_the_lessons_of_the_tenant_that_has_the_most()
     {
         var (modest, greedy) = ($"ann@{await Node.AddTenantAsync()}", $"ann@{await Node.AddTenantAsync()}");

@@ -1,3 +1,6 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Sending;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Management;
@@ -67,6 +70,28 @@ public abstract class LanguageSuite(ManagedNode node)
         Assert.Equal("Nicht zugestellt: Hello", bounce.Subject);
         Has("mit dem Betreff „Hello“", bounce.TextBody);
         Assert.Equal("failed", bounce.BodyParts.OfType<MessageDeliveryStatus>().Single().StatusGroups[1]["Action"]);
+    }
+
+    [Fact]
+    public async Task A_limit_notice_and_a_Sieve_notification_follow_the_user()
+    {
+        var d = await node.AddTenantAsync();
+        await node.OkAsync($"user language ann@{d} de");
+        var ann = (await node.Service<AccountDirectory>().FindLoginAsync($"ann@{d}", Cancelled))!;
+
+        var plan = await node.Service<LimitNotices>().DraftAsync(LimitNotice.Held, ann.Id);
+        Assert.True(await node.Service<Spool>().AcceptAsync(plan));
+        using var notice = await ReadAsync(ann.Address, 0);
+        Assert.Equal("Ihre E-Mails werden zurückgehalten", notice.Subject);
+        Has("Empfängerlimit", notice.TextBody);
+
+        Assert.Null(await node.Service<SieveOperations>().PutAsync(
+            Caller.Host, new(ann.Address), "main",
+            new($"""require "enotify"; notify "mailto:bob@{d}";""", Activate: true), null, Cancelled));
+        await SendAsync(d, "Hello.");
+        using var notification = await ReadAsync($"bob@{d}", 0);
+        Has($"Für ann@{d} ist eine Nachricht eingegangen.", notification.TextBody);
+        Has("Betreff: Hello", notification.TextBody);
     }
 
     private static void Has(string expected, string? text) => Assert.Contains(expected, text, StringComparison.Ordinal);

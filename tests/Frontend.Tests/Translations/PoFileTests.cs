@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Languages;
 using MailCluster.Shared.Translations;
@@ -88,6 +89,7 @@ public sealed class PoFileTests : IDisposable
     [InlineData("Delete {name}?", "Effacer {nom} ?", "The English text has no placeholder {nom}.")]
     [InlineData("Delete {name}?", "Effacer %s ?", "The placeholder {name} is missing.")]
     [InlineData("Please [log in].", "Entrez.", "Put the words of the link")]
+    [InlineData("1,234.5", "10.234,5", "Change only the separators")]
     [InlineData("1,234.5", "1", "Change only the separators")]
     public void A_wrong_entry_names_its_line_and_the_others_are_used(string id, string text, string problem)
     {
@@ -114,6 +116,79 @@ public sealed class PoFileTests : IDisposable
             Assert.NotEmpty(new Language("pl", entries).Plural(5, "{count} device", "{count} devices"));
         });
 
+    [Theory]
+    [InlineData("(")]
+    [InlineData("!")]
+    [InlineData("n?0:")]
+    [InlineData("9")]
+    public void A_huge_plural_rule_is_refused(string piece) =>
+        Assert.Null(PluralRule.Parse($"nplurals=2; plural={string.Concat(Enumerable.Repeat(piece, 50_000))}1;"));
+
+    [Fact]
+    public void A_randomly_damaged_file_yields_only_visible_single_lines_that_keep_their_values()
+    {
+        const string Whole = Polish + "\nmsgid \"1,234.5\"\nmsgstr \"1 234,5\"\n"
+            + "msgid \"There is no folder {name}.\"\nmsgstr \"Brak {name}.\"";
+        string[] pieces = ["", "\"", "\\", "\\n", "\\a", "\n", "\0", "\u2028", "{", "}", "{name}", "#", "/0", "-", "9"];
+        Assert.All(Enumerable.Range(1, 3000), seed =>
+        {
+            var (random, text) = (new Random(seed), Whole);
+            for (var edits = random.Next(1, 4); edits > 0; edits--)
+            {
+                var at = random.Next(text.Length - 2);
+                text = text.Remove(at, random.Next(3)).Insert(at, pieces[random.Next(pieces.Length)]);
+            }
+
+            var entries = Translation.Read(
+                PoFile.Parse(Encoding.UTF8.GetBytes(text)), static problem => Assert.InRange(problem.Line, 1, 40));
+
+            var language = new Language("pl", entries);
+            Assert.All(entries.SelectMany(static x => x.Forms), static x => Assert.Matches(@"^[^\p{Cc}\p{Zl}]+\z", x));
+            Assert.NotEmpty(language.Plural(random.NextInt64(), "{count} device", "{count} devices"));
+            Assert.Equal("1234567", string.Concat(language.Number(1_234_567).Where(char.IsAsciiDigit)));
+            Assert.Contains("[{x}]", language.Text("There is no folder {name}.", "[{x}]"), StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
+    public void A_file_full_of_wrong_entries_does_not_flood_the_log()
+    {
+        var wrong = Enumerable.Range(0, 10_000).Select(static n => $"msgid \"{n} {{name}}\"\nmsgstr \"%s\"\n");
+
+        var catalog = Add(
+            "fr.po", $"msgid \"a\"\nmsgstr \"{{{new string('x', 9999)}}}\"\n{string.Concat(wrong)}{Valid}");
+
+        Assert.InRange(catalog.Problems.Sum(static problem => problem.Length), 1, 9000);
+        Assert.Contains("9981 more", catalog.Problems[^1], StringComparison.Ordinal);
+        Assert.Equal("Enregistrer", catalog.Choose("fr").Text("Save"));
+    }
+
+    [Theory]
+    [InlineData("zh_Hans", "zh_Hant", "zh-TW", "zh-Hant")]
+    [InlineData("zh", "zh_TW", "zh-HK", "zh-TW")]
+    [InlineData("zh_CN", "zh_TW", "zh-Hant-HK", "zh-TW")]
+    [InlineData("zh_HK", "zh_Hans", "zh-CN", "zh-Hans")]
+    [InlineData("nn", "nb_NO", "no", "nb-NO")]
+    public void A_browser_finds_its_language_under_another_tag(string one, string other, string wanted, string found)
+    {
+        _ = Add($"{one}.po", Valid);
+
+        Assert.Equal(found, Add($"{other}.po", Valid).Choose(wanted).Tag);
+    }
+
+    [Fact]
+    public void A_very_long_value_in_a_message_is_copied_only_a_few_times()
+    {
+        var german = new LanguageCatalog("de").Choose();
+        var value = string.Concat(Enumerable.Repeat("Try again. ", 18)) + new string('\n', 100_000);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        var text = german.Message($"There is no folder {value}.");
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 40 * value.Length);
+        Assert.Equal($"Der Ordner {value} existiert nicht.", text);
+    }
+
     [Fact]
     public void A_hosts_file_replaces_single_texts_and_a_region_falls_back_to_its_language()
     {
@@ -134,6 +209,11 @@ public sealed class PoFileTests : IDisposable
     [InlineData("There is no folder Save.", "Der Ordner Save existiert nicht.")]
     [InlineData("There is no folder Dr. {name}.", "Der Ordner Dr. {name} existiert nicht.")]
     [InlineData("There is no rule 7. Try again.", "Die Regel 7 existiert nicht. Versuchen Sie es erneut.")]
+    [InlineData("There is no folder [a] {0} }{.", "Der Ordner [a] {0} }{ existiert nicht.")]
+    [InlineData("There is no folder 1. Flag.", "Der Ordner 1. Flag existiert nicht.")]
+    [InlineData("It is called 1. Save", "It is called 1. Save")]
+    [InlineData("Use at least two special characters.", "Use at least two special characters.")]
+    [InlineData("The file is empty.", "Die Datei ist leer.")]
     [InlineData("It is new. Try again.", "It is new. Versuchen Sie es erneut.")]
     public void A_finished_message_is_translated_and_keeps_its_values(string english, string german) =>
         Assert.Equal(german, new LanguageCatalog("de").Choose().Message(english));
@@ -153,6 +233,20 @@ public sealed class PoFileTests : IDisposable
         Assert.Equal("Müller, Söhne", Assert.Single(message.From).Name);
         Assert.Equal(
             "é\n\n-- \nMüller, Söhne\nWebmail: https://web.test\n", message.TextBody!.ReplaceLineEndings("\n"));
+    }
+
+    [Theory]
+    [InlineData("5.1.1", "Diese Adresse existiert nicht.")]
+    [InlineData("5.1.10", "oder ihre Domain")]
+    [InlineData("4.2.2", "Das Postfach des Empfängers ist voll.")]
+    public void A_translated_bounce_explains_the_reply_that_it_quotes(string status, string meaning)
+    {
+        var text = ReportText.Write(
+            new LanguageCatalog("de").Choose(), new("mx.a.test", "1", "ann@a.test", default, default, true),
+            [new("bob@far.test", ReportedAction.Failed, new(550, status, "Try again."), default)], "Save");
+
+        Assert.Contains(meaning, text, StringComparison.Ordinal);
+        Assert.Contains($"550 {status} Try again.", text, StringComparison.Ordinal);
     }
 
     [Fact]

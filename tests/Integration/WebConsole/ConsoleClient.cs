@@ -47,6 +47,8 @@ internal sealed partial class ConsoleClient : IDisposable
         return client;
     }
 
+    public void Accept(string languages) => _http.DefaultRequestHeaders.AcceptLanguage.ParseAdd(languages);
+
     public async Task<Answer> TryLogInAsync(string name, string password, string page = "/login")
     {
         await GetAsync("/login");

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Translations;
@@ -122,6 +123,8 @@ public sealed partial class ConsoleLanguageTests : IAsyncDisposable
         Assert.True(problems.Count == 0, string.Join('\n', problems));
         using ConsoleClient plain = await ConsoleClient.OfAsync(tenant, Who.User);
         Assert.Contains("lang=\"en\"", (await plain.GetAsync("/user")).Html, StringComparison.Ordinal);
+        await window.GoAsync("/user/reply");
+        await window.ExpectAsync("Betreff (optional)");
         await window.GoAsync("/user/language");
         await window.SubmitAsync("save", ("language", "qps"));
         await window.ExpectAsync("«The language was saved.");
@@ -141,6 +144,35 @@ public sealed partial class ConsoleLanguageTests : IAsyncDisposable
                 problems.AddRange(look == "de" ? [] : [$"{row.Url}: {look}"]);
                 await window.PhotographAsync($"German{row.Path.Replace('/', '-')}");
             }
+        }
+    }
+
+    [Fact]
+    public async Task Mail_follows_the_browser_of_the_last_login_unless_the_user_has_chosen()
+    {
+        ConsoleTenant tenant = await _site.AddTenantAsync();
+        string path = $"users/{tenant.User}/language";
+
+        Assert.Equal(("", "de"), await LogInAsync("de-DE,en;q=0.5"));
+        Assert.Equal(("", "de"), await LogInAsync("ja"));
+
+        // A browser that agrees with the host does not hide the tenant's later choice.
+        Assert.Equal(("", "qps"), await LogInAsync("qps"));
+        await _site.ApiAsync(HttpMethod.Put, tenant.Fill("tenants/{tenant}/language"), new { language = "en" });
+        Assert.Equal(("", "en"), await LogInAsync("ja"));
+
+        await _site.ApiAsync(HttpMethod.Put, path, new { language = "qps" });
+        Assert.Equal(("qps", "qps"), await LogInAsync("de"));
+        await _site.ApiAsync(HttpMethod.Put, path, new { language = "" });
+        Assert.Equal(("", "de"), await LogInAsync("ja"));
+
+        async Task<(string? Chosen, string? OfMail)> LogInAsync(string languages)
+        {
+            using ConsoleClient client = new(_site.Url);
+            client.Accept(languages);
+            await client.LogInAsync(tenant.User);
+            JsonElement view = await _site.ApiAsync(path);
+            return (view.GetProperty("language").GetString(), view.GetProperty("inEffect").GetString());
         }
     }
 

@@ -76,8 +76,19 @@ internal static class ReportText
         var lead = recipient.Reply.Code == 0 ? language.Text("because:")
             : host is null ? language.Text("because the server of the recipient said:")
             : language.Text("because the server {host} said:", host);
-        return reply.Length == 0 ? string.Empty : $"{lead}\n\n{Wrapped(reply)}\n\n";
+        var meaning = language.Tag == Language.English.Tag ? null : MeaningOf(language, recipient.Reply.Status);
+        return (reply.Length == 0 ? "" : $"{lead}\n\n{Wrapped(reply)}\n\n") + (meaning is null ? "" : $"{meaning}\n\n");
     }
+
+    /// <summary>Explains the common statuses of RFC 3463, because the quoted reply is in English.</summary>
+    private static string? MeaningOf(Language language, string status) => status switch
+    {
+        "5.1.1" => language.Paragraph("This address does not exist. Check its spelling."),
+        "5.1.2" or "5.1.10" => language.Paragraph("This address, or its domain, takes no mail. Check its spelling."),
+        "4.2.2" or "5.2.2" => language.Paragraph("The recipient's mailbox is full."),
+        "5.2.3" or "5.3.4" => language.Paragraph("The message is too large for the recipient."),
+        _ => null,
+    };
 
     private static string Wrapped(string words)
     {

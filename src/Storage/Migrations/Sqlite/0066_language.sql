@@ -1,3 +1,5 @@
 -- The language of the console and of system mail. NULL follows the browser, the tenant and the host.
 ALTER TABLE tenant ADD COLUMN language TEXT;
 ALTER TABLE account ADD COLUMN language TEXT;
+-- The language of the browser at the last login. NULL if it agreed with the tenant or the host.
+ALTER TABLE account ADD COLUMN browser_language TEXT;
