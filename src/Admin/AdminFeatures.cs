@@ -144,7 +144,11 @@ internal static class AdminFeatures
         new([typeof(ArchiveOperations)], ArchiveEndpoints.Map, () => ArchiveJson.Default, ArchiveCommand.AddTo),
         new([typeof(ContainmentOperations), typeof(ContainmentStore), typeof(SetUpStore)],
             ContainmentEndpoints.Map, () => ContainmentJson.Default, ContainmentCommand.AddTo),
-        new([typeof(LockOperations), typeof(HostLockStore), typeof(TerminationOperations), typeof(TerminationStore)],
+        new(
+            [
+                typeof(LockOperations), typeof(HostLockStore), typeof(TerminationOperations), typeof(TerminationStore),
+                typeof(LockedQueue), typeof(LifecycleJobs),
+            ],
             LifecycleEndpoints.Map, () => LifecycleJson.Default, LifecycleCommands.AddTo),
         new([typeof(MasterLoginOperations), typeof(MasterLoginStore)], MasterLoginEndpoints.Map,
             () => MasterLoginJson.Default, MasterLoginCommand.AddTo),

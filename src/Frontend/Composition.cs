@@ -196,9 +196,7 @@ internal static class Composition
     private static void AddJobs(IServiceCollection services, MailClusterOptions options, IMailStore store)
     {
         services.AddJobRunner(store);
-        services.AddSingleton(options.Quota.Removed).AddJobs<IServiceProvider>(static provider =>
-            TerminationOperations.CreateJobs(
-                provider.GetRequiredService<TerminationStore>(), provider.GetRequiredService<HostLockStore>()));
+        services.AddSingleton(options.Quota.Removed).AddJobs<LifecycleJobs>(static jobs => jobs.Create());
         services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
         services.AddSingleton<DkimActivation>().AddJobs<DkimActivation>(static keys => [keys.CreateJob()]);
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);

@@ -22,6 +22,7 @@ internal static class IntakeServices
     public static void AddIntake(this IServiceCollection services, MailClusterOptions options, ClusterNode? cluster)
     {
         services.AddSingleton<MailIntake>().AddSingleton<RecipientResolver>().AddSingleton<InspectorChain>();
+        services.AddSingleton<LockedQueueStore>().AddSingleton<LockedBacklog>();
         services.AddSingleton(new OriginOptions
         {
             TrustedSealers = options.Smtp.SenderChecks.TrustedSealers,

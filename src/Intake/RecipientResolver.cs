@@ -14,7 +14,7 @@ namespace MailCluster.Intake;
 /// <summary>Step 1 of accepting mail: finds where an address leads, and whether the client may write to it.</summary>
 internal sealed class RecipientResolver(
     RecipientRoutes routes, MailboxQuotas quotas, SendingPolicy sending, IncomingPolicy policy, FeedbackEdge feedback,
-    ILogger<MailIntake> log)
+    LockedBacklog locked, ILogger<MailIntake> log)
 {
     /// <param name="octets">The size of the message; 0 if it is not known yet.</param>
     public async ValueTask<RecipientVerdict> ResolveAsync(
@@ -67,7 +67,8 @@ internal sealed class RecipientResolver(
     public async ValueTask<RecipientVerdict> RouteAsync(SendingParty party, SmtpPath from, SmtpPath to, long octets)
     {
         var verdict = await routes.ResolveAsync(to, from, party, CancellationToken.None);
-        return verdict is RecipientVerdict.Local { Mailboxes.IsEmpty: false } local
-            ? await quotas.CheckAsync(local, octets, CancellationToken.None) : verdict;
+        return verdict is not RecipientVerdict.Local local ? verdict
+            : !locked.HasRoom(local) ? new RecipientVerdict.OverQuota(IsPermanent: false)
+            : local.Mailboxes.IsEmpty ? local : await quotas.CheckAsync(local, octets, CancellationToken.None);
     }
 }

@@ -15,7 +15,7 @@ namespace MailCluster.Admin.Domains;
 internal sealed class DomainOperations(
     CallerDirectory lookup, IDirectoryStore directory, ITenantStore tenants, ISigningKeyStore keys,
     IQuotaStore quotas, DomainClaimOperations claims, ISqlEngine engine, ReferenceOperations references,
-    DailyUsage usage)
+    DailyUsage usage, HostLockStore locks)
 {
     public async Task<Outcome<Page<DomainView>>> ListAsync(
         Caller caller, PageRequest page, CancellationToken cancellationToken)
@@ -116,9 +116,10 @@ internal sealed class DomainOperations(
             return Refusal.Forbidden($"{domain.Name} has its own limits, so only the host can remove it.");
         }
 
-        if (caller.RequireOther(domain) is { } own)
+        var locked = caller.IsHost ? null : await locks.FindLockedUserAsync(domain.Id, cancellationToken);
+        if ((caller.RequireOther(domain) ?? caller.RequireUnlocked(locked)) is { } refusal)
         {
-            return own;
+            return refusal;
         }
 
         if (!withContents && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)

@@ -53,7 +53,7 @@ internal static class LifecycleCommands
         {
             var name = arguments.GetRequiredValue(owner);
             await client.DeleteAsync($"{kind}s/{AdminClient.Escape(name)}/lock", cancellationToken);
-            terminal.Line($"The lock of {name} is lifted. Queued mail leaves at its next retry.");
+            terminal.Line($"The lock of {name} is lifted.");
         });
     }
 

@@ -6,7 +6,8 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.Lifecycle;
 
 /// <summary>Sets and lifts a <see cref="HostLock"/>. The locks of a tenant and of its users are independent.</summary>
-internal sealed class LockOperations(CallerDirectory lookup, HostLockStore store, ClusterUpgrade upgrade)
+internal sealed class LockOperations(
+    CallerDirectory lookup, HostLockStore store, ClusterUpgrade upgrade, LockedQueue queue)
 {
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster) => cluster.IsPast07 ? null
         : Refusal.Upgrading("Older nodes would ignore a lock or a termination. Upgrade all nodes.");
@@ -37,6 +38,11 @@ internal sealed class LockOperations(CallerDirectory lookup, HostLockStore store
         {
             using var audit = caller.Audit(wanted is null ? "tenant.unlock" : "tenant.lock", tenant.Id, tenant.Name);
             await store.SetAsync(tenant.Id, MessageOf(wanted), audit, cancel);
+            if (wanted is null)
+            {
+                await queue.ResumeAsync(tenant.Id, cancel);
+            }
+
             caller.Warn(!tenant.Terms.IsSuspended ? null
                 : $"{tenant.Name} stays {(tenant.Lock == HostLock.Terminated ? "terminated" : "suspended")}, "
                     + "so its mail is refused.");
@@ -51,6 +57,11 @@ internal sealed class LockOperations(CallerDirectory lookup, HostLockStore store
             var stays = wanted is null && await store.FindAsync(user.Tenant, cancel) is not null;
             using var audit = caller.Audit(wanted is null ? "user.unlock" : "user.lock", user);
             await store.SetAsync(user, MessageOf(wanted), audit, cancel);
+            if (wanted is null && !stays)
+            {
+                await queue.ResumeAsync(user.Tenant, cancel);
+            }
+
             caller.Warn(user.Suspended ? $"{user.Address} stays suspended, so its mail is refused."
                 : stays ? $"{user.Address} stays locked with the tenant." : null);
             return null;

@@ -1,5 +1,4 @@
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Usage;
@@ -10,27 +9,13 @@ namespace MailCluster.Admin.Lifecycle;
 
 /// <summary>Terminates a tenant with all that it has, and undoes that.</summary>
 internal sealed class TerminationOperations(
-    CallerDirectory lookup, TerminationStore store, ClusterUpgrade upgrade, DailyUsage usage)
+    CallerDirectory lookup, TerminationStore store, ClusterUpgrade upgrade, DailyUsage usage, LockedQueue queue)
 {
     /// <summary>A new order must neither get the old customer's mail nor be erased with it.</summary>
     /// <param name="name">The tenant, or the domain or user that belongs to it.</param>
     public static Refusal? RefuseIfTerminated(HostLock? state, string name) => state != HostLock.Terminated ? null
         : Terminated($"The name {name} is reserved for a terminated tenant. Undo the termination, or free the name "
             + "by terminating with forGood=true (--for-good on the command line).");
-
-    public static Job[] CreateJobs(TerminationStore terminations, HostLockStore locks) =>
-    [
-        new("terminated-tenants", JobScope.Cluster, TimeSpan.FromMinutes(1), async (_, stop) =>
-            JobStep.MoreIf(await terminations.EraseBatchAsync(Caller.Job("termination").Actor, stop)))
-        {
-            FirstDelay = TimeSpan.FromMinutes(1),
-        },
-        new("lifted-locks", JobScope.Cluster, TimeSpan.FromHours(6), async (_, stop) =>
-            JobStep.MoreIf(await locks.ForgetBatchAsync(stop)))
-        {
-            FirstDelay = TimeSpan.FromMinutes(10),
-        },
-    ];
 
     public Task<Outcome<TerminationView>> FindAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel).RunAsync<TerminationView>(async tenant =>
@@ -55,6 +40,11 @@ internal sealed class TerminationOperations(
         {
             using var audit = caller.Audit("tenant.reinstate", tenant.Id, tenant.Name).Set("terminated", true, false);
             var change = await store.RestoreAsync(tenant.Id, cancel);
+            if (change == DirectoryChange.Done)
+            {
+                await queue.ResumeAsync(tenant.Id, cancel);
+            }
+
             return change == DirectoryChange.Conflict
                 ? Terminated($"{tenant.Name} is being erased. Only a backup can bring it back.")
                 : Refusal.From(change, "tenant", name);

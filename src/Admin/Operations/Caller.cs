@@ -124,10 +124,14 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
         !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
         : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
 
-    /// <summary>Refuses a tenant's staff the contents of a mailbox that the host has locked.</summary>
-    /// <param name="locked">The address of such a mailbox among those that would be read, or null.</param>
+    /// <summary>Refuses a tenant's staff the contents of a locked mailbox, and whatever frees its address.</summary>
+    /// <param name="locked">The address of such a mailbox among those that are affected, or null.</param>
     public Refusal? RequireUnlocked(string? locked) => locked is null || Tenant is null ? null
-        : Locked($"The host has locked {locked}, so only the host can read or export its contents.");
+        : Locked($"The host has locked {locked}, so only the host can read, export, rename or remove it.");
+
+    /// <inheritdoc cref="RequireUnlocked(string?)"/>
+    public Refusal? RequireUnlocked(AccountRecord? user) =>
+        RequireUnlocked(user is { IsLocked: true } ? user.Address : null);
 
     /// <summary>Refuses an administrator who would lock their own login together with this user.</summary>
     public Refusal? RequireOther(AccountRecord? user) => RefuseLockout(User is not null && User == user?.Address);

@@ -31,7 +31,7 @@ internal sealed class MemberDirectory(CallerDirectory lookup, MailboxOwners owne
         new(caller.Require(permission), "user", address,
             () => lookup.FindUserAsync(Caller.Host, address, cancellationToken),
             async mailbox => !caller.Manages(mailbox) ? await CheckMemberAsync(caller, mailbox, task, address)
-                : caller.RequireUnlocked(mailbox.IsLocked && task == MemberTask.Collections ? mailbox.Address : null));
+                : task == MemberTask.Collections ? caller.RequireUnlocked(mailbox) : null);
 
     private async Task<Refusal?> CheckMemberAsync(Caller caller, AccountRecord mailbox, MemberTask task, string address)
     {

@@ -26,6 +26,28 @@ internal sealed class QueueWrites(
         Wake(rows);
     }
 
+    /// <summary>Makes the rows due with the shortest backoff, as part of a change that is already audited.</summary>
+    /// <inheritdoc cref="MakeDueAsync"/>
+    public async Task RestartAsync(ImmutableArray<SpoolRow> rows)
+    {
+        var now = time.GetUtcNow();
+        await CommitAsync([.. rows.Select(row => Due(row with { Attempts = 0 }, now))]);
+        Wake(rows);
+    }
+
+    /// <summary>Removes the rows without bounces, as part of a change that is already audited.</summary>
+    /// <inheritdoc cref="MakeDueAsync"/>
+    public async Task EraseAsync(ImmutableArray<SpoolRow> rows, string reason)
+    {
+        await CommitAsync([.. rows.Select(static row => new StoreOperation.TakeSpooled(row.Id))]);
+        foreach (var row in rows)
+        {
+            SpoolSender.Trace(trace, row, TraceKind.Removed, reason);
+        }
+
+        Withdraw(rows);
+    }
+
     /// <inheritdoc cref="MakeDueAsync"/>
     public async Task HoldAsync(Caller caller, ImmutableArray<SpoolRow> rows)
     {
@@ -139,7 +161,10 @@ internal sealed class QueueWrites(
         }
     }
 
-    private async Task CommitAsync(AuditEntry entry, StoreOperation[] operations)
+    private Task CommitAsync(AuditEntry entry, StoreOperation[] operations) => operations.Length == 0
+        ? Task.CompletedTask : CommitAsync([.. operations, new StoreOperation.RecordAudit(entry, time.GetUtcNow())]);
+
+    private async Task CommitAsync(StoreOperation[] operations)
     {
         if (operations.Length == 0)
         {
@@ -147,7 +172,7 @@ internal sealed class QueueWrites(
         }
 
         var unit = new CommitUnit(1);
-        unit.Contribute(committer, null, [.. operations, new StoreOperation.RecordAudit(entry, time.GetUtcNow())]);
+        unit.Contribute(committer, null, [.. operations]);
         var outcome = await unit.Completion;
         if (outcome != CommitOutcome.Committed)
         {

@@ -193,6 +193,11 @@ internal sealed class RenameOperations(
                 "The postmaster cannot be renamed or replaced", "Every domain must have one (RFC 5321 §4.5.1).");
         }
 
+        if (caller.RequireUnlocked(user) is { } locked)
+        {
+            return locked;
+        }
+
         if (user.DirectoryKey is not null)
         {
             return Refusal.Conflict(

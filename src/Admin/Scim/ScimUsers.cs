@@ -88,9 +88,19 @@ internal sealed class ScimUsers(
             return ScimReply.Of(fault);
         }
 
-        return await FindAsync(request, id) is not { } user ? ScimReply.NotFound("user")
-            : await users.RemoveAsync(request.Caller, user.UserName!, forGood: false, request.Cancel) is { } refusal
-                ? ScimReply.Of(refusal) : ScimReply.NoContent;
+        if (await FindAsync(request, id) is not { } user)
+        {
+            return ScimReply.NotFound("user");
+        }
+
+        var refusal = await users.RemoveAsync(request.Caller, user.UserName!, forGood: false, request.Cancel);
+        if (refusal?.Code == ErrorCodes.Locked)
+        {
+            // The leaver must not get back in when the host lifts the lock.
+            await DeactivateAsync(request, id);
+        }
+
+        return refusal is null ? ScimReply.NoContent : ScimReply.Of(refusal);
     }
 
     private static ScimReply? ReplyTo(ScimOutcome outcome, ScimUser wanted) => outcome switch

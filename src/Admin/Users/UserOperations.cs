@@ -164,9 +164,9 @@ internal sealed class UserOperations(
         }
 
         var user = await lookup.FindUserAsync(caller, address, cancellationToken);
-        if (caller.RequireOther(user) is { } own)
+        if ((caller.RequireOther(user) ?? caller.RequireUnlocked(user)) is { } refusal)
         {
-            return own;
+            return refusal;
         }
 
         var preview = caller.OnWarning is null ? null

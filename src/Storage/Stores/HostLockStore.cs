@@ -23,12 +23,10 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
 
     /// <summary>Returns the address of one of the tenant's locked users, or null.</summary>
     public ValueTask<string?> FindLockedUserAsync(TenantId tenant, CancellationToken cancellationToken) =>
-        engine.ReadAsync(
-            session => session.FindAsync(
-                "SELECT a.local_part || '@' || d.name FROM account a JOIN domain d ON d.id = a.domain "
-                + $"WHERE a.tenant = $1 AND EXISTS ({HostLockSql.UserIs}a.id) LIMIT 1",
-                static row => row.Text(0), tenant.Value),
-            cancellationToken);
+        FindLockedUserAsync("tenant", tenant.Value, cancellationToken);
+
+    public ValueTask<string?> FindLockedUserAsync(DomainId domain, CancellationToken cancellationToken) =>
+        FindLockedUserAsync("domain", domain.Value, cancellationToken);
 
     public Task SetAsync(TenantId tenant, string? message, AuditEntry audit, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
@@ -67,6 +65,14 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
 
     private static ValueTask<string?> FindAsync(ISqlSession session, Table table, long id) => session.FindAsync(
         $"SELECT message FROM {table.Name} WHERE {table.Key} = $1 AND lifted IS NULL", static row => row.Text(0), id);
+
+    private ValueTask<string?> FindLockedUserAsync(string column, long id, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.FindAsync(
+                "SELECT a.local_part || '@' || d.name FROM account a JOIN domain d ON d.id = a.domain "
+                + $"WHERE a.{column} = $1 AND EXISTS ({HostLockSql.UserIs}a.id) LIMIT 1",
+                static row => row.Text(0), id),
+            cancellationToken);
 
     private async ValueTask<bool> SetAsync(ISqlSession session, Table table, long id, string? message, AuditEntry audit)
     {

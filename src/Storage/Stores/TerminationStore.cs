@@ -32,6 +32,9 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
 
     private const string FindDue = $"SELECT tenant FROM termination WHERE {IsDue} ORDER BY since LIMIT 1";
 
+    // An undo deletes this row unless it has been changed, so only one of the two succeeds.
+    private const string Begin = "UPDATE termination SET since = $3 WHERE tenant = $2 AND since <= $1";
+
     private static readonly string[] s_batchesOfDomain =
     [
         "DELETE FROM alias_target WHERE domain = $1 AND folded IN "
@@ -86,26 +89,27 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
             },
             cancellationToken);
 
-    /// <summary>Removes a part of a tenant that is due. <see cref="RemovedStore"/> erases the mailboxes.</summary>
-    /// <returns>False if no tenant is due.</returns>
-    public async Task<bool> EraseBatchAsync(AuditActor actor, CancellationToken cancellationToken)
+    /// <summary>Returns a tenant that is due and can no longer be restored, or null.</summary>
+    public async Task<TenantId?> BeginErasureAsync(CancellationToken cancellationToken)
     {
         var before = (time.GetUtcNow() - keeping.AccountsFor).ToUnixTimeMilliseconds();
-        if (await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
-            .ConfigureAwait(false) is not { } id)
-        {
-            return false;
-        }
+        return await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
+                .ConfigureAwait(false) is { } id
+            && await engine.WriteAsync(session => session.RunAsync(Begin, before, id, Erasing), cancellationToken)
+                .ConfigureAwait(false) > 0 ? new TenantId(id) : null;
+    }
 
+    /// <summary>Removes a part of that tenant. <see cref="RemovedStore"/> erases the mailboxes.</summary>
+    public async Task EraseBatchAsync(TenantId tenant, AuditActor actor, CancellationToken cancellationToken)
+    {
         using var audit = AuditScope.Empty(actor);
         _ = await engine.ChangeAsync(
-            DirectoryScope.Of(new TenantId(id)),
-            async session => await session.RunAsync(
-                    $"UPDATE termination SET since = $3 WHERE tenant = $2 AND {IsDue}", before, id, Erasing)
-                .ConfigureAwait(false) == 0 ? default(ChangeNotice)
-                : await EraseBatchAsync(session, new TenantId(id), audit).ConfigureAwait(false),
+            DirectoryScope.Of(tenant),
+            async session => await session.NumberAsync(
+                    $"SELECT tenant FROM termination WHERE tenant = $2 AND {IsDue}", Erasing, tenant.Value)
+                .ConfigureAwait(false) is null ? default(ChangeNotice)
+                : await EraseBatchAsync(session, tenant, audit).ConfigureAwait(false),
             static notice => notice, cancellationToken).ConfigureAwait(false);
-        return true;
     }
 
     private static async ValueTask<ChangeNotice> EraseBatchAsync(ISqlSession session, TenantId tenant, AuditScope audit)

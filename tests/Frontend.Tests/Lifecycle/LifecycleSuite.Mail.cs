@@ -67,7 +67,6 @@ public abstract partial class LifecycleSuite
         await OutlastAsync(d, 1);
         Assert.Equal(0, await ArrivedAsync());
         await node.OkAsync($"tenant unlock {d}");
-        await node.OkAsync("queue retry --all");
         await LifecycleNode.UntilAsync(async () => await ArrivedAsync() == 4);
 
         ValueTask<long?> ArrivedAsync() => sink.Node.Services.GetRequiredService<ISqlEngine>()

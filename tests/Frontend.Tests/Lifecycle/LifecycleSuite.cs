@@ -8,7 +8,9 @@ using MailCluster.Admin.AppPasswords;
 using MailCluster.Admin.Collections;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Renames;
 using MailCluster.Frontend.Tests.Management;
+using MailCluster.Shared.Accounts;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Net.Pop3;
@@ -141,6 +143,31 @@ public abstract partial class LifecycleSuite(LifecycleNode node)
         await master.AuthenticateAsync(AsMaster(), Cancelled);
 
         SaslMechanism AsMaster() => new SaslMechanismPlain($"bob@{d}", Password) { AuthorizationId = $"lee@{d}" };
+    }
+
+    [Fact]
+    public async Task A_tenant_cannot_free_the_address_of_a_locked_user_but_can_deactivate_a_leaver()
+    {
+        var d = await node.AddTenantAsync();
+        using var api = node.Running.Client(WordOf(await node.OkAsync($"token add panel --tenant {d}"), "mct_"));
+        await node.OkAsync($"user lock ann@{d}");
+        var ann = await FindAsync($"ann@{d}");
+        var boss = new Caller(Role.TenantAdministrator, ann.Tenant, "boss");
+
+        var renamed = await node.Service<RenameOperations>()
+            .RenameUserAsync(boss, ann.Address, new($"old@{d}"), Cancelled);
+        Assert.Equal(ErrorCodes.Locked, renamed.Refusal?.Code);
+        foreach (var path in (string[])[$"users/ann@{d}", $"domains/{d}?withUsers=true"])
+        {
+            using var answer = await api.DeleteAsync($"/admin/v1/{path}", Cancelled);
+            Has("\"locked\"", await answer.Content.ReadAsStringAsync(Cancelled));
+        }
+
+        using var scim = node.WebClient();
+        scim.DefaultRequestHeaders.Authorization = api.DefaultRequestHeaders.Authorization;
+        using var left = await scim.DeleteAsync($"/scim/v2/Users/{IdentityRules.Text(ann.PermanentId)}", Cancelled);
+        Assert.Equal(HttpStatusCode.Forbidden, left.StatusCode);
+        Assert.True((await FindAsync(ann.Address)).Suspended);
     }
 
     private static void Has(string expected, string text) => Assert.Contains(expected, text, StringComparison.Ordinal);

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+
+namespace MailCluster.Storage.Stores;
+
+internal sealed record TenantBacklog(TenantId Tenant, long Copies, long Octets);
+
+/// <summary>Reads the outbound mail of locked and terminated tenants. Each query scans the queue.</summary>
+internal sealed class LockedQueueStore(ISqlEngine engine)
+{
+    /// <summary>The mark is <see cref="SpoolMarks.Quarantined"/>. The quarantine has its own limit.</summary>
+    private const string IsOutbound = "NOT local AND (marks & 32) = 0";
+
+    private const string Locked = "SELECT tenant FROM tenant_lock WHERE lifted IS NULL";
+
+    public ValueTask<ImmutableArray<SpoolRow>> ListAsync(
+        TenantId tenant, SpoolId after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
+        session => session.ListAsync(
+            $"{SpoolSql.Rows}WHERE {IsOutbound} AND tenant = $1 AND id > $2 ORDER BY id LIMIT $3", SpoolColumns.Read,
+            tenant.Value, after.Value, limit),
+        cancellationToken);
+
+    /// <summary>Returns the number of locked tenants, and the backlog of each one that has queued mail.</summary>
+    public ValueTask<(long Tenants, ImmutableArray<TenantBacklog> Backlogs)> CountAsync(CancellationToken stop) =>
+        engine.ReadAsync<(long, ImmutableArray<TenantBacklog>)>(
+            static async session =>
+            {
+                var count = await session.NumberAsync($"SELECT count(*) FROM ({Locked}) l").ConfigureAwait(false) ?? 0;
+                return (count, count == 0 ? [] : await session.ListAsync(
+                    "SELECT tenant, count(*), CAST(sum(octets) AS bigint) FROM spool "
+                    + $"WHERE {IsOutbound} AND tenant IN ({Locked}) GROUP BY tenant",
+                    static row => new TenantBacklog(new(row.Number(0)), row.Number(1), row.Number(2)))
+                    .ConfigureAwait(false));
+            },
+            stop);
+}
