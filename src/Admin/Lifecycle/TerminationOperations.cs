@@ -50,6 +50,6 @@ internal sealed class TerminationOperations(
                 : Refusal.From(change, "tenant", name);
         });
 
-    private static Refusal Terminated(string detail) =>
+    public static Refusal Terminated(string detail) =>
         Refusal.Conflict("The tenant is terminated", detail) with { Code = ErrorCodes.Terminated };
 }

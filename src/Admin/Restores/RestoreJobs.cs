@@ -4,6 +4,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Exports;
+using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Uploads;
@@ -20,7 +21,7 @@ namespace MailCluster.Admin.Restores;
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
-    SecretProtector secrets, ClusterUpgrade upgrade, ILogger<RestoreJobs> log)
+    SecretProtector secrets, ClusterUpgrade upgrade, TerminationStore terminations, ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -54,8 +55,14 @@ internal sealed partial class RestoreJobs(
         var options =
             new WriteOptions(Authority.Trusted, isDryRun, secrets, CheckOf(denied)) { IsRestore = true };
         var directory = await DirectoryRestore.OpenAsync(engine, time, start, options, revives, cancellationToken);
-        if (!isDryRun && revives && CheckNewTenant(start, denied) is { } refusal
-            && await directory.FindTenantAsync(cancellationToken) is null)
+        var tenant = await directory.FindTenantAsync(cancellationToken);
+        if (tenant is { } existing && await terminations.FindAsync(existing, cancellationToken) is not null)
+        {
+            return TerminationOperations.Terminated(
+                "The restored mail would be erased with it. Undo the termination, or wait until the tenant is gone.");
+        }
+
+        if (!isDryRun && revives && tenant is null && CheckNewTenant(start, denied) is { } refusal)
         {
             return refusal;
         }
@@ -70,7 +77,7 @@ internal sealed partial class RestoreJobs(
             0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
         using var audit = caller.Audit(
             start.Mailbox is null ? "tenant.restore-backup" : "mailbox.restore-backup",
-            await directory.FindTenantAsync(cancellationToken), view.Subject).Set("backup", null, backup);
+            tenant, view.Subject).Set("backup", null, backup);
         return (isDryRun ? 0 : await jobs.TryBeginAsync(Text(view), cancellationToken)) is { } id
             ? new RestoreRun(
                 caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax, isDryRun),

@@ -84,6 +84,21 @@ public abstract partial class LifecycleSuite
     }
 
     [Fact]
+    public async Task A_backup_is_not_restored_into_a_tenant_that_will_be_erased()
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", ["mail"]);
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"tenant terminate {d}");
+
+        await node.RefusedAsync("would be erased", $"tenant restore-backup {d}", backup);
+
+        await node.OkAsync($"tenant terminate {d} --for-good");
+        await FinishJobAsync("terminated-tenants");
+        Has("1 messages were restored", await node.OkAsync($"tenant restore-backup {d}", backup));
+    }
+
+    [Fact]
     public async Task A_tenant_with_more_users_than_one_batch_is_erased()
     {
         var d = await node.AddTenantAsync();
