@@ -13,6 +13,7 @@ using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Recovery;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
@@ -164,6 +165,9 @@ internal sealed class Node(
     public async ValueTask DisposeAsync()
     {
         await (_jobs?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (app.Services.GetService<ResetRequests>()?.FinishAsync() ?? Task.CompletedTask)
+            .WaitAsync(LastCommitTime, app.Services.GetRequiredService<TimeProvider>())
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Close the clients, then stop the actors while the store that they write to is still open.
         if (_edges is not null)

@@ -25,7 +25,7 @@ internal sealed class Rerouting(
     private const int PageRows = 500;
 
     /// <summary>True for a copy that only the mailbox here can take. It waits for as long as the move lasts.</summary>
-    public static bool StaysHere(SpoolRow row) => row.Envelope.Origin?.Kind == OriginKind.Notice
+    public static bool StaysHere(SpoolRow row) => row.Envelope.Origin?.Kind is OriginKind.Notice or OriginKind.Account
         || (row.Traits & (MessageTraits.ArchiveCopy | MessageTraits.CalendarOnly | MessageTraits.Junk)) != 0;
 
     /// <param name="rows">Rows of one mailbox.</param>

@@ -249,7 +249,8 @@ internal sealed class SpoolSender(
         {
             // After a failure that does not depend on the message, the other rows would fail too.
             var end = failed is [.., (_, { IsAboutMessage: false } last)] ? last
-                : row.IsArchiveCopy ? await DeliverUnfilteredAsync(row)
+                : row.IsArchiveCopy || row.Envelope.Origin?.Kind == Shared.Sending.OriginKind.Account
+                    ? await DeliverUnfilteredAsync(row)
                 : mailbox is null || SpooledInvitations.IsCalendarOnly(row)
                     ? await Features!.Invitations.DeliverAsync(row, (await CopyAsync([row]))[0], guard, timeout)
                     : await Features!.SpooledFilters.DeliverAsync(mailbox, row, New(row), guard, timeout);

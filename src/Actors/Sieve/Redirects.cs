@@ -39,10 +39,9 @@ internal sealed class Redirects(
 
         var origin = await routes.Directory.OriginOfAsync(plan.Row);
         var header = action.Header ?? plan.Message.Header;
-        if (origin.Kind is OriginKind.Notice or OriginKind.Account)
+        if (origin.Kind == OriginKind.Notice)
         {
-            var subject = origin.Kind == OriginKind.Notice ? "a sending limit" : "an account";
-            Keep(plan, action, SieveEffect.Skipped, $"a notice about {subject} stays in its mailbox");
+            Keep(plan, action, SieveEffect.Skipped, "a notice about a sending limit stays in its mailbox");
             return;
         }
 

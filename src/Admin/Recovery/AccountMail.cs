@@ -18,7 +18,7 @@ namespace MailCluster.Admin.Recovery;
 internal sealed record Requester(IPAddress Client, string?[] Languages)
 {
     /// <summary>Names a visitor who has not logged in, for the audit log. This caller can reach no account.</summary>
-    public Caller As(string name, Invitee person) => new(Role.User, person.Tenant, name) { Source = Client.ToString() };
+    public Caller CallerFor(Invitee person) => new(Role.User, person.Tenant, "anonymous") { Source = Client.ToString() };
 }
 
 internal sealed record AccountMessage(AccountMailKind Kind, Invitee Person, RecoveryState State, LinkTarget To)
@@ -30,6 +30,9 @@ internal sealed record AccountMessage(AccountMailKind Kind, Invitee Person, Reco
 
     /// <summary>The end of an invitation.</summary>
     public DateTimeOffset Expires { get; init; }
+
+    /// <summary>The reset link lasts 24 hours instead of one.</summary>
+    public bool LastsDay { get; init; }
 
     /// <summary>Accepting the invitation confirms the address.</summary>
     public bool Confirms { get; init; }
@@ -48,12 +51,23 @@ internal sealed class AccountMail(
     private static readonly Refusal s_limited = Refusal.Full(
         "Too many messages", "Too many such messages have been sent recently. Please try again later.");
 
-    /// <summary>
-    /// The commit that queues the message also counts it, so the limits are exact across nodes. Store the link
-    /// afterwards, so that a refused request writes nothing.
-    /// </summary>
+    /// <summary>True if the next reset message may be the last that the person's daily limit allows.</summary>
+    public async Task<bool> MayBeLastResetAsync(Invitee person, CancellationToken cancel)
+    {
+        var limit = AccountMailLimits.OfLogin(AccountMailKind.Reset, person.LoginId);
+        var sent = await counts.CountSentAsync(SentCounters.AccountMailOf(limit.Key), time.GetUtcNow(), cancel);
+        return limit.MayBeReachedAfter(sent.Day);
+    }
+
+    /// <summary>Store a link that replaces another afterwards, so that a refusal leaves the other valid.</summary>
+    public Task<Refusal?> SendAsync(AccountMessage message, CancellationToken cancellationToken) =>
+        SendAsync(message, static () => Task.CompletedTask, cancellationToken);
+
+    /// <summary>The commit that queues the message also counts it, so the limits are exact across nodes.</summary>
+    /// <param name="prepare">Runs before that commit, unless a limit has already been reached.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async Task<Refusal?> SendAsync(AccountMessage message, CancellationToken cancellationToken)
+    public async Task<Refusal?> SendAsync(
+        AccountMessage message, Func<Task> prepare, CancellationToken cancellationToken)
     {
         var (now, person, to) = (time.GetUtcNow(), message.Person, message.To.Address.Address);
         SourceKey? client = message.Requester is { } asker ? SourceKey.Of(asker.Client.GetAddressBytes()) : null;
@@ -67,6 +81,7 @@ internal sealed class AccountMail(
         var isQueued = false;
         if (await HasRoomAsync(charges, cancellationToken))
         {
+            await prepare();
             var language = writer.Languages.Choose(
             [
                 person.User?.Language, .. message.Requester?.Languages ?? [], person.User?.BrowserLanguage,
@@ -97,7 +112,10 @@ internal sealed class AccountMail(
                 message.Person.User is null
                     ? language.Paragraph("Choose a new password for the administrator {name}:", message.Person.Name)
                     : language.Paragraph("Choose a new password for the mailbox {name}:", message.Person.Name),
-                message.Link, language.Paragraph("The link works once, for one hour."), ignore,
+                message.Link,
+                message.LastsDay ? language.Paragraph("The link works once, for 24 hours.")
+                    : language.Paragraph("The link works once, for one hour."),
+                ignore,
             ]),
             AccountMailKind.Confirmation => (language.Text("Confirm your recovery address"),
             [

@@ -16,6 +16,9 @@ internal sealed class PasswordResets(
     /// <summary>Greylisting can delay the message for a good part of this time.</summary>
     private static readonly TimeSpan s_lifetime = TimeSpan.FromHours(1);
 
+    /// <summary>A stranger can use up the daily limit. The last link must work until the next can be sent.</summary>
+    private static readonly TimeSpan s_lastLifetime = TimeSpan.FromHours(24);
+
     /// <summary>
     /// Mails a link for the user and for the administrator of this name, where the rules allow it. Earlier links stay
     /// valid. The duration shows whether the name exists, so no response may wait for this method.
@@ -73,13 +76,28 @@ internal sealed class PasswordResets(
     private async Task SendAsync(Invitee person, Requester requester, CancellationToken cancel)
     {
         var state = await store.FindAsync(person, cancel);
-        var (link, hash) = invitations.NewLink("recovery/reset");
-        if (await TargetOfAsync(person, state, cancel) is { } target && await mail.SendAsync(
-            new(AccountMailKind.Reset, person, state, target) { Link = link, Requester = requester }, cancel) is null)
+        if (await TargetOfAsync(person, state, cancel) is not { } target)
         {
-            using var audit = requester.As("anonymous", person).Audit("recovery.request", person);
-            await links.AddAsync(
-                new(hash, AccountLinkKind.Reset, person, target.Address), time.GetUtcNow() + s_lifetime, cancel);
+            return;
+        }
+
+        var ((url, hash), isStored) = (invitations.NewLink("recovery/reset"), false);
+        var link = new AccountLink(hash, AccountLinkKind.Reset, person, target.Address);
+        var message = new AccountMessage(AccountMailKind.Reset, person, state, target)
+        {
+            Link = url, Requester = requester, LastsDay = await mail.MayBeLastResetAsync(person, cancel),
+        };
+        if (await mail.SendAsync(message, StoreAsync, cancel) is not null && isStored)
+        {
+            _ = await links.TakeAsync(link, cancel);
+        }
+
+        // The requester never hears of a failure, so the link must work before its message leaves.
+        async Task StoreAsync()
+        {
+            using var audit = requester.CallerFor(person).Audit("recovery.request", person);
+            await links.AddAsync(link, time.GetUtcNow() + (message.LastsDay ? s_lastLifetime : s_lifetime), cancel);
+            isStored = true;
         }
     }
 }

@@ -52,17 +52,20 @@ internal sealed class RecoveryOperations(
             return null;
         });
 
-    /// <summary>Changes nothing, because mail scanners open links too.</summary>
-    public async Task<Outcome<AccountLink>> FindProposalAsync(string code, CancellationToken cancel) =>
-        await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Confirmation, cancel) is { } link
-        && rules.RequireRecovery(link.Person, await store.FindAsync(link.Person, cancel)) is null
-        && !(await rules.ResolveAsync(link.Person, link.SentTo, cancel)).IsRefused ? link : LinkRules.Expired;
+    /// <summary>Only the account's own login may confirm, because a mistyped address belongs to a stranger.</summary>
+    public async Task<Outcome<AccountLink>> FindProposalAsync(Caller caller, string code, CancellationToken cancel) =>
+        await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Confirmation, cancel) is not { } link
+        || rules.RequireRecovery(link.Person, await store.FindAsync(link.Person, cancel)) is not null
+        || (await rules.ResolveAsync(link.Person, link.SentTo, cancel)).IsRefused ? LinkRules.Expired
+        : link.Person.LoginId == caller.LoginId ? link
+        : Refusal.Forbidden("This link is for another account. Log out, and open it again.");
 
-    public async Task<Refusal?> ConfirmAsync(string code, Requester requester, CancellationToken cancel)
+    public async Task<Refusal?> ConfirmAsync(Caller caller, string code, CancellationToken cancel)
     {
-        if ((await FindProposalAsync(code, cancel)).Value is not { Person: var person, SentTo: { } address } link)
+        var found = await FindProposalAsync(caller, code, cancel);
+        if (found.Value is not { Person: var person, SentTo: { } address } link)
         {
-            return LinkRules.Expired;
+            return found.Refusal;
         }
 
         var state = await store.FindAsync(person, cancel);
@@ -71,7 +74,7 @@ internal sealed class RecoveryOperations(
             await TellOldAddressAsync(person, state, cancel);
         }
 
-        using var audit = requester.As(address.Address, person).Audit("recovery.confirm", person)
+        using var audit = caller.Audit("recovery.confirm", person)
             .Set("address", state.Confirmed?.Address, address.Address);
         return await links.UseAsync(
             link, default, session => RecoveryStore.SetAsync(session, person.LoginId, address), CancellationToken.None)

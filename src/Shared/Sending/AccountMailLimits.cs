@@ -18,7 +18,11 @@ internal enum AccountMailKind
 
 /// <param name="Key">Names what is counted.</param>
 /// <param name="PerHour">0 means no limit.</param>
-internal readonly record struct AccountMailLimit(string Key, int PerHour, int PerDay);
+internal readonly record struct AccountMailLimit(string Key, int PerHour, int PerDay)
+{
+    /// <summary>Simultaneous requests read the same count, and can fall into two clock hours.</summary>
+    public bool MayBeReachedAfter(long sentInDay) => sentInDay + (2 * PerHour) >= PerDay;
+}
 
 /// <summary>
 /// Keeps invitations and recovery mail from flooding an address (invariant I13). Each kind has its own counts, so that
@@ -26,6 +30,9 @@ internal readonly record struct AccountMailLimit(string Key, int PerHour, int Pe
 /// </summary>
 internal static class AccountMailLimits
 {
+    public static AccountMailLimit OfLogin(AccountMailKind kind, long login) =>
+        new(Invariant($"{kind} login {login}"), 3, 10);
+
     /// <param name="client">Null for staff, because a billing system sends all requests from one address.</param>
     public static IEnumerable<AccountMailLimit> Of(
         AccountMailKind kind, long login, string recipient, SourceKey? client, TenantId tenant, int tenantPerDay)
@@ -38,7 +45,7 @@ internal static class AccountMailLimits
         }
 
         yield return new(Invariant($"{kind} tenant {tenant.Value}"), 0, tenantPerDay);
-        yield return new(Invariant($"{kind} login {login}"), 3, 10);
+        yield return OfLogin(kind, login);
 
         // A customer may have the invitations of a small team sent to one address.
         var (hour, day) = kind == AccountMailKind.Invitation ? (20, 50) : (5, 20);

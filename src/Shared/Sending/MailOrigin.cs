@@ -24,7 +24,7 @@ internal enum OriginKind
     /// <summary>This server, with a notice about a sending limit. A notice stays in its mailbox.</summary>
     Notice = 5,
 
-    /// <summary>This server, with an invitation or mail for a recovery address. It is never forwarded.</summary>
+    /// <summary>This server, with an invitation or mail for a recovery address. No script or relay sees it.</summary>
     Account = 6,
 }
 

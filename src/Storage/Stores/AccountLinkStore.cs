@@ -19,8 +19,10 @@ internal sealed record AccountLink(byte[] Hash, AccountLinkKind Kind, Invitee Pe
 /// <summary>Stores the hashes of links that work once. Adding one deletes some that have expired.</summary>
 internal sealed class AccountLinkStore(ISqlEngine engine, TimeProvider time)
 {
-    /// <summary>More than the limits on mail allow at a time, so no request displaces a valid reset link.</summary>
-    private const long PerPersonMax = 10;
+    private const long LoginsPerPersonMax = 10;
+
+    /// <summary>Simultaneous requests store links that are never sent. They must not displace mailed ones.</summary>
+    private const long ResetsPerPersonMax = 10_000;
 
     private const string RemoveExpired = "DELETE FROM account_link WHERE hash IN "
         + "(SELECT hash FROM account_link WHERE expires < $1 ORDER BY expires LIMIT 100 FOR UPDATE SKIP LOCKED)";
@@ -36,7 +38,8 @@ internal sealed class AccountLinkStore(ISqlEngine engine, TimeProvider time)
             async session =>
             {
                 var (person, kind) = (link.Person, (long)link.Kind);
-                var kept = link.Kind is AccountLinkKind.Reset or AccountLinkKind.Login ? PerPersonMax - 1 : 0;
+                var kept = link.Kind == AccountLinkKind.Reset ? ResetsPerPersonMax - 1
+                    : link.Kind == AccountLinkKind.Login ? LoginsPerPersonMax - 1 : 0;
                 _ = await session.RunAsync(RemoveOldest, person.LoginId, kind, kept).ConfigureAwait(false);
                 _ = await session.RunAsync(RemoveExpired, Now).ConfigureAwait(false);
                 return await session.RunAsync(

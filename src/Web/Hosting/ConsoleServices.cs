@@ -16,7 +16,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(ConsoleSessions),
         typeof(ConsoleKeys),
         typeof(LoginAttempts), typeof(IdentityProofs), typeof(PasswordChanges),
-        typeof(Passkeys), typeof(ProviderTrips), typeof(ResetRequests),
+        typeof(Passkeys), typeof(ProviderTrips),
         typeof(Pages.Users.UserFileImport),
     ];
 

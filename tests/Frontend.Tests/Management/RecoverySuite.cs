@@ -1,4 +1,5 @@
 using System.Net;
+using System.Reflection;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound;
@@ -53,7 +54,7 @@ public abstract class RecoverySuite(ManagedNode node)
         await Resets.SendAsync(Ann, _browser, Cancelled);
         var confirmation = CodeIn(Assert.Single(await MailToAsync(Home)));
         Assert.Equal(LinkRules.Expired, await ResetAsync(confirmation));
-        Assert.Null(await Addresses.ConfirmAsync(confirmation, _browser, Cancelled));
+        Assert.Null(await UseConfirmationAsync(confirmation));
         (await node.LogInAsync(Ann)).Dispose();
 
         var (first, second) = (await RequestAsync(Ann), await RequestAsync(Ann.ToUpperInvariant()));
@@ -103,8 +104,8 @@ public abstract class RecoverySuite(ManagedNode node)
         var invitation = await LastCodeAsync(Home);
         await RunAsync("recovery set ann@{d} typo@far.{d};recovery set ann@{d} new@far.{d}");
 
-        Assert.NotNull(await Addresses.ConfirmAsync(await LastCodeAsync($"typo@far.{_d}"), _browser, Cancelled));
-        Assert.Null(await Addresses.ConfirmAsync(await LastCodeAsync($"new@far.{_d}"), _browser, Cancelled));
+        Assert.NotNull(await UseConfirmationAsync(await LastCodeAsync($"typo@far.{_d}")));
+        Assert.Null(await UseConfirmationAsync(await LastCodeAsync($"new@far.{_d}")));
 
         Assert.Equal(LinkRules.Expired, await ResetAsync(code));
         Assert.True((await node.Service<Invitations>().FindAsync(invitation, Cancelled)).IsRefused);
@@ -119,7 +120,7 @@ public abstract class RecoverySuite(ManagedNode node)
         await File.WriteAllTextAsync(script, $"redirect \"{Home}\"; keep;", Cancelled);
         await node.OkAsync($"sieve put bob@{_d} {script} --activate");
         await RunAsync("recovery set ann@{d} bob@{d}");
-        Assert.Null(await Addresses.ConfirmAsync(await CodeInInboxAsync("bob", 0), _browser, Cancelled));
+        Assert.Null(await UseConfirmationAsync(await CodeInInboxAsync("bob", 0)));
         Assert.Empty(await MailToAsync(Home));
 
         await RunAsync("user rename bob@{d} rob@{d}");
@@ -298,6 +299,38 @@ public abstract class RecoverySuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task The_last_link_stays_valid_while_a_stranger_has_used_up_the_resets()
+    {
+        await StartAsync();
+        await ConfirmAsync(Ann, Home);
+        var clock = StoppedClock();
+        var resets = Create<PasswordResets>(clock, Create<AccountMail>(clock), Create<AccountLinkStore>(clock));
+
+        foreach (var hours in (int[])[0, 1, 1, 1, 2, 18])
+        {
+            clock.Now = clock.Now.AddHours(hours);
+            await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => resets.SendAsync(Ann, NewBrowser(), Cancelled)));
+            Assert.Null((await resets.FindAsync(await LastCodeAsync(Home), Cancelled)).Refusal);
+        }
+
+        var texts = (await MailToAsync(Home))[1..];
+        Assert.Equal(10, texts.Count);
+        Assert.Contains("24 hours", texts[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_reset_link_that_could_not_be_stored_is_not_mailed()
+    {
+        await StartAsync();
+        await ConfirmAsync(Ann, Home);
+        var resets = Create<PasswordResets>(Create<AccountLinkStore>(DispatchProxy.Create<ISqlEngine, Outage>()));
+
+        await Assert.ThrowsAsync<StoreUnavailableException>(() => resets.SendAsync(Ann, _browser, Cancelled));
+
+        Assert.Single(await QueuedAsync(Home));
+    }
+
+    [Fact]
     public async Task A_login_link_works_once_and_is_audited()
     {
         await StartAsync();
@@ -381,7 +414,13 @@ public abstract class RecoverySuite(ManagedNode node)
     private async Task ConfirmAsync(string user, string address)
     {
         await node.OkAsync($"recovery set {user} {address}");
-        Assert.Null(await Addresses.ConfirmAsync(await LastCodeAsync(address), _browser, Cancelled));
+        Assert.Null(await UseConfirmationAsync(await LastCodeAsync(address)));
+    }
+
+    private async Task<Refusal?> UseConfirmationAsync(string code)
+    {
+        var login = await node.Service<Authenticator>().VerifyAsync(Ann, ManagedNode.Password, Cancelled);
+        return await Addresses.ConfirmAsync(login.Value!.Caller, code, Cancelled);
     }
 
     private async Task<string> RequestAsync(string name)
@@ -436,6 +475,12 @@ public abstract class RecoverySuite(ManagedNode node)
 
         using var message = await client.Inbox.GetMessageAsync(index, Cancelled);
         return CodeIn(message.TextBody!);
+    }
+
+    public class Outage : DispatchProxy
+    {
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            throw new StoreUnavailableException("The database is down.");
     }
 
     private sealed class Clock : TimeProvider

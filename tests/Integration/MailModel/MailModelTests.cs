@@ -32,6 +32,7 @@ public sealed class MailModelTests
         foreach (int[] batch in played.Chunk(SeedsPerNode))
         {
             await using ModelNode node = new();
+            await node.AddDomainAsync(ModelNode.Domain, "provider");
             ParallelOptions options = new() { MaxDegreeOfParallelism = SeedsAtOnce };
             await Parallel.ForEachAsync(batch, options, (seed, _) => PlayAsync(node, seed));
         }
@@ -63,6 +64,9 @@ public sealed class MailModelTests
         Count("archived here", result.Archived.Count(mail => mail.Sender is null));
         Count("archived elsewhere", result.Archived.Count(mail => mail.Sender is not null));
         Count("in Sent folders", result.InSentFolders.Count);
+        Count("links stored", result.Links.Count(mail => mail.Sender is null));
+        Count("links sent", result.Links.Count(mail => mail.Sender is not null));
+        Count("links refused", result.LinkRequests.Count(request => !request.IsAccepted));
         Count("queued", result.Queued.Count);
         Count("sent late", result.Sent.Count(mail => mail.IsLate));
         Count("quarantined", result.Quarantined.Count);

@@ -18,7 +18,9 @@ namespace MailCluster.Integration.MailModel;
 /// <summary>A real node with a resolver, and one receiver that is both its smart host and every relay host.</summary>
 internal sealed partial class ModelNode : IAsyncDisposable
 {
-    public const string Name = "mx1.example.test";
+    public const string Domain = "example.test";
+    public const string Name = $"mx1.{Domain}";
+    public const string LinkPath = "/console/invitation";
     public const string Password = "a long enough phrase";
 
     private static readonly Ed25519PrivateKeyParameters Key = new(new SecureRandom());
@@ -98,7 +100,8 @@ internal sealed partial class ModelNode : IAsyncDisposable
         {
             while (_receiver.Dequeue() is { } mail)
             {
-                Match name = SeedInName().Match(mail.Text);
+                Match name = mail.Text.Contains(LinkPath, StringComparison.Ordinal)
+                    ? SeedInDomain().Match(mail.Text) : SeedInName().Match(mail.Text);
                 Assert.True(name.Success, $"This mail belongs to no seed:\n{mail.Text}");
                 int owner = int.Parse(name.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
                 _sent.TryAdd(owner, []);
@@ -116,6 +119,15 @@ internal sealed partial class ModelNode : IAsyncDisposable
         await CallAsync(HttpMethod.Post, "domains", new { name, tenant });
         await CallAsync(HttpMethod.Put, $"domains/{name}/keys/k", new { privateKey = PrivateKey });
         _dns.Remove($"k._domainkey.{name}");
+    }
+
+    /// <returns>False if the node refuses.</returns>
+    public async Task<bool> MailLinkAsync(LinkRequest request)
+    {
+        using HttpResponseMessage response = await _http.PostAsJsonAsync(
+            $"users/{request.Person.Address}/invitation", new { to = request.To }, Cancelled);
+        Assert.True(response.StatusCode < HttpStatusCode.InternalServerError, request.ToString());
+        return response.IsSuccessStatusCode;
     }
 
     /// <summary>Hands the message in, and records the replies in it.</summary>
@@ -239,6 +251,9 @@ internal sealed partial class ModelNode : IAsyncDisposable
 
     [GeneratedRegex(@"token-(\d+)-")]
     private static partial Regex SeedInName();
+
+    [GeneratedRegex(@"\.s(\d+)\.test")]
+    private static partial Regex SeedInDomain();
 
     [GeneratedRegex("shared~[^/]+")]
     private static partial Regex SharedCalendar();

@@ -172,6 +172,28 @@ public sealed class ModelOracleTests
         AssertBreaks("I14: a remote copy is sent", () => Bob.Move = ModelMove.Moving);
     }
 
+    [Fact]
+    public void A_link_that_is_also_archived_is_reported() => AssertBreaksLinks(
+        "I9: a link reaches its recipient once, and nobody else",
+        () => _result.Links.Add(_result.Links[0] with { Recipient = Ann.Tenant.Archive }));
+
+    [Fact]
+    public void An_unsigned_link_is_reported() => AssertBreaksLinks(
+        "I12: a link has the null sender, and the host's name and signature",
+        () => _result.Links[0] = new(_result.Links[0].Recipient, "", $"From: {_result.Links[0].From}\n"));
+
+    [Fact]
+    public void A_fourth_link_in_an_hour_is_reported() => AssertBreaksLinks(
+        "I13: links are limited", () => _result.LinkRequests.AddRange(Enumerable.Repeat(_result.LinkRequests[0], 3)));
+
+    [Fact]
+    public void A_link_for_a_suspended_user_is_reported() =>
+        AssertBreaksLinks("I13: a suspended user gets no link", () => Ann.WillBeSuspended = true);
+
+    [Fact]
+    public void A_link_that_is_refused_without_a_reason_is_reported() =>
+        AssertBreaksLinks("A valid link is sent", () => _result.LinkRequests.Add(new(Bob, Ann, false)));
+
     private static string Header(ModelMessage message) =>
         $"From: {message.From}\nMessage-ID: <{message.Token}@client.test>\n"
         + $"Content-Type: {(message.Organizer is null ? "text/plain" : "text/calendar")}\n";
@@ -202,6 +224,15 @@ public sealed class ModelOracleTests
     {
         string signature = $"DKIM-Signature: d={message.User!.Tenant.Domain}\n";
         _result.Sent.Add(new(message.Recipients[0], message.Sender, signature + Header(message)) { IsLate = isLate });
+    }
+
+    private void AssertBreaksLinks(string rule, Action plantFault)
+    {
+        LinkRequest request = new(Ann, null, IsSecondRound: true) { IsAccepted = true };
+        _result.LinkRequests.Add(request);
+        _result.Links.Add(
+            new(request.To, "", $"DKIM-Signature: d={ModelNode.Domain}\nFrom: postmaster@{ModelNode.Domain}\n"));
+        AssertBreaks(rule, plantFault);
     }
 
     private void AssertBreaks(string rule, Action plantFault)

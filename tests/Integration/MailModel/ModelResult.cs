@@ -86,6 +86,11 @@ internal sealed record ModelResult(
     /// <summary>The mail in Sent folders, which is not in <see cref="Stored"/>.</summary>
     public List<SeenMail> InSentFolders { get; init; } = [];
 
+    public List<LinkRequest> LinkRequests { get; init; } = [];
+
+    /// <summary>All mail that contains a password link, wherever it was found. It is in no other list.</summary>
+    public List<SeenMail> Links { get; init; } = [];
+
     public List<QuarantineEntry> Quarantined { get; init; } = [];
 
     /// <summary>The entries that an administrator has released from the quarantine.</summary>

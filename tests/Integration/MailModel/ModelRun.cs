@@ -18,6 +18,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 
     private readonly ModelSetup _setup = new(node, host);
     private readonly ModelResult _result = new([], [], [], [], []);
+    private readonly int _firstHour = TimeProvider.System.GetUtcNow().Hour;
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -28,6 +29,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         ILookup<bool, ModelMessage> rounds = Generate().ToLookup(message => message.IsSecondRound);
         await _setup.SetUpAsync();
         await SendAsync(rounds[false]);
+        await MailLinksAsync(isSecondRound: false);
         await ReleaseJunkAsync();
         await WaitForQueueAsync(entry => entry.IsSettled);
         await _setup.SetSuspendedAsync(true);
@@ -82,6 +84,21 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         }
     }
 
+    /// <summary>The two rounds together ask for one link more than the person may get.</summary>
+    private async Task MailLinksAsync(bool isSecondRound)
+    {
+        ModelUser person = host.Tenants[host.Seed % host.Tenants.Length].Users[0];
+        foreach (ModelUser? holder in (ModelUser?[])[random.Pick([.. host.Users.Except([person])]), null])
+        {
+            LinkRequest request = new(person, holder, isSecondRound);
+            _result.LinkRequests.Add(request with
+            {
+                IsAccepted = await node.MailLinkAsync(request),
+                IsInLaterHour = TimeProvider.System.GetUtcNow().Hour != _firstHour,
+            });
+        }
+    }
+
     private async Task ReleaseJunkAsync()
     {
         string junk = _result.Messages.Single(message => message.IsJunk).Id;
@@ -104,6 +121,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 
         await SendAsync(messages);
         await SendToSrsAddressAsync();
+        await MailLinksAsync(isSecondRound: true);
         List<QueueEntry> queued = await WaitForQueueAsync(entry => entry.IsSettled);
         _result.WaitedForMove.AddRange(queued.Where(entry => entry.WaitsForMove));
         foreach ((ModelUser user, int before) in counts)
@@ -152,7 +170,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 
     private void Record(SeenMail mail)
     {
-        List<SeenMail> list = host.Tenants.Any(tenant => tenant.Vault == mail.Recipient) ? _result.Archived
+        List<SeenMail> list = mail.Mentions(ModelNode.LinkPath) ? _result.Links
+            : host.Tenants.Any(tenant => tenant.Vault == mail.Recipient) ? _result.Archived
             : mail.IsInSentFolder ? _result.InSentFolders
             : mail.Sender is null ? _result.Stored : _result.Sent;
         list.Add(mail);

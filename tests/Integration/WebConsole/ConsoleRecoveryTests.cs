@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MimeKit;
@@ -38,7 +39,6 @@ public sealed class ConsoleRecoveryTests(ConsoleRecoveryTests.Provider provider)
         using MimeMessage mail = await NextAsync(home);
         Assert.Equal("Setzen Sie Ihr Passwort zurück", mail.Subject);
         Assert.Contains("eine Stunde", mail.TextBody, StringComparison.Ordinal);
-        Until.True(() => Site.Sql("SELECT 1 FROM account_link WHERE address LIKE '%zuhause%'") == "1", "the link");
         await phone.GoAsync(PageIn(mail.TextBody));
         await ExpectAsync("Neues Passwort", "form");
         await phone.SubmitAsync("reset", ("password", Chosen), ("repeated", Chosen));
@@ -67,10 +67,11 @@ public sealed class ConsoleRecoveryTests(ConsoleRecoveryTests.Provider provider)
         await Site.ApiAsync(HttpMethod.Post, "domains/provider.test/keys");
         Site.Sql("UPDATE signing_key SET is_active = 1");
         Receiver home = Site.Hosts.Add("home.example");
-        await Site.ApiAsync(HttpMethod.Put, $"tenants/{tenant.Name}/second-factor", new { required = true });
         await Site.ApiAsync(HttpMethod.Put, $"users/{tenant.User}/recovery", new { address = "alice@home.example" });
         using ConsoleClient client = await ConsoleClient.OfAsync(tenant, Who.Anonymous);
-        await client.PostAsync(PageIn((await NextAsync(home)).TextBody), "confirm");
+        using ConsoleClient owner = await ConsoleClient.OfAsync(tenant, Who.User);
+        await owner.PostAsync(PageIn((await NextAsync(home)).TextBody), "confirm");
+        await Site.ApiAsync(HttpMethod.Put, $"tenants/{tenant.Name}/second-factor", new { required = true });
 
         foreach (string name in (string[])["nobody@nowhere.test", tenant.Colleague, tenant.User])
         {
@@ -81,11 +82,30 @@ public sealed class ConsoleRecoveryTests(ConsoleRecoveryTests.Provider provider)
         using MimeMessage mail = await NextAsync(home);
         Assert.Equal("postmaster@provider.test", mail.From.Mailboxes.Single().Address);
         Assert.Contains("d=provider.test", mail.Headers[HeaderId.DkimSignature], StringComparison.Ordinal);
-        Until.True(() => Site.Sql("SELECT 1 FROM account_link WHERE address LIKE '%@home%'") == "1", "the link");
         await client.PostAsync(PageIn(mail.TextBody), "reset", "password=other+words&repeated=other+words");
         Assert.True((await client.GetAsync("/user")).IsSentToLogin);
         await client.LogInAsync(tenant.User, "other words");
         Assert.Contains("/second-step", (await client.GetAsync("/user")).Location, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_owner_of_a_mistyped_address_cannot_confirm_it()
+    {
+        ConsoleTenant tenant = await Site.AddTenantAsync();
+        Receiver typo = Site.Hosts.Add("typo.example");
+        await Site.ApiAsync(HttpMethod.Put, $"users/{tenant.User}/recovery", new { address = "alice@typo.example" });
+        string page = PageIn((await NextAsync(typo)).TextBody);
+        using ConsoleClient client = new(Site.Url);
+
+        Answer anonymous = await client.GetAsync(page);
+        Assert.True(anonymous.IsSentToLogin);
+        await client.LogInAsync(tenant.Colleague);
+        Assert.Equal(403, (await client.PostAsync(page, "confirm")).Status);
+
+        Answer login = await client.TryLogInAsync(
+            tenant.User, ConsoleTenant.Password, anonymous.Location["/console".Length..]);
+        Assert.Equal("/console" + page, login.Location);
+        Assert.Equal(200, (await client.GetAsync(page)).Status);
     }
 
     [Fact]
@@ -108,6 +128,11 @@ public sealed class ConsoleRecoveryTests(ConsoleRecoveryTests.Provider provider)
         Assert.Equal(404, (await other.GetAsync(page)).Status);
         await Site.ApiAsync(HttpMethod.Put, $"tenants/{tenant.Name}/second-factor", new { required = true });
         await other.GetAsync(await LinkAsync($"users/{tenant.User}"));
+
+        // The node sees plain HTTP here, as it does behind a proxy that does not pass the scheme on.
+        Cookie session = other.Cookies.GetAllCookies()["mailcluster_session"]!;
+        Assert.True(session.Secure);
+        session.Secure = false;
         Assert.Contains("/second-step", (await other.GetAsync("/user")).Location, StringComparison.Ordinal);
     }
 

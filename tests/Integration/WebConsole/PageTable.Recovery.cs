@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 
 namespace MailCluster.Integration.WebConsole;
 
@@ -14,9 +15,9 @@ internal static partial class PageTable
         {
             Prepare = AddLinksAsync,
         },
-        new("/recovery/confirm?code=confirm", Who.Anybody, new FormRow("confirm", Who.Anybody))
+        new("/recovery/confirm?code={domain}", Who.User, new FormRow("confirm", Who.User))
         {
-            Prepare = AddLinksAsync,
+            Prepare = AddLinksAsync, Viewer = Who.User,
         },
         new("/login/link?code=used", Who.Anybody) { Status = 404, IsShown = false },
         new("/account/recovery", Who.LoggedIn,
@@ -39,13 +40,14 @@ internal static partial class PageTable
     private static async Task AddLinksAsync(ConsoleTenant tenant)
     {
         ConsoleTenant other = await tenant.Site.AddTenantAsync();
-        string user =
-            $"FROM account WHERE folded = 'alice' AND domain = (SELECT id FROM domain WHERE name = '{other.Domain}');";
-        tenant.Site.Sql($"INSERT INTO recovery_address SELECT id, 'alice@gone.example', 0 {user}"
-            + Link("reset"u8, "1") + Link("confirm"u8, "2"));
+        tenant.Site.Sql($"INSERT INTO recovery_address SELECT id, 'alice@gone.example', 0 {UserOf(other)}"
+            + Link("reset"u8, "1", other) + Link(Encoding.UTF8.GetBytes(tenant.Domain), "2", tenant));
 
-        string Link(ReadOnlySpan<byte> code, string kind) =>
+        static string UserOf(ConsoleTenant owner) =>
+            $"FROM account WHERE folded = 'alice' AND domain = (SELECT id FROM domain WHERE name = '{owner.Domain}');";
+
+        static string Link(ReadOnlySpan<byte> code, string kind, ConsoleTenant owner) =>
             $"REPLACE INTO account_link SELECT x'{Convert.ToHexString(SHA256.HashData(code))}', {kind}, id, tenant, "
-            + $"credential_version, 1 << 46, 'alice@gone.example', 0 {user}";
+            + $"credential_version, 1 << 46, 'alice@gone.example', 0 {UserOf(owner)}";
     }
 }
