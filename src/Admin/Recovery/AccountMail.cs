@@ -18,7 +18,8 @@ namespace MailCluster.Admin.Recovery;
 internal sealed record Requester(IPAddress Client, string?[] Languages)
 {
     /// <summary>Names a visitor who has not logged in, for the audit log. This caller can reach no account.</summary>
-    public Caller CallerFor(Invitee person) => new(Role.User, person.Tenant, "anonymous") { Source = Client.ToString() };
+    public Caller CallerFor(Invitee person) =>
+        new(Role.User, person.Tenant, "anonymous") { Source = Client.ToString() };
 }
 
 internal sealed record AccountMessage(AccountMailKind Kind, Invitee Person, RecoveryState State, LinkTarget To)

@@ -9,7 +9,8 @@ namespace MailCluster.Admin.Recovery;
 /// host can make one, because it opens a mailbox without a change that its user would notice.
 /// </summary>
 internal sealed class LoginLinks(
-    LinkRules rules, AccountLinkStore links, Invitations invitations, Authenticator authenticator, TimeProvider time)
+    LinkRules rules, AccountLinkStore links, Invitations invitations, Authenticator authenticator,
+    CallerDirectory lookup, TimeProvider time)
 {
     private static readonly TimeSpan s_lifetime = TimeSpan.FromMinutes(1);
 
@@ -21,7 +22,8 @@ internal sealed class LoginLinks(
         {
             if ((await LoginOfAsync(person, cancel)).Refusal is { } refusal)
             {
-                return refusal;
+                return await lookup.RefuseTerminatedAsync(
+                    caller, person.Administrator?.TenantName, person.User?.DomainName, cancel) ?? refusal;
             }
 
             var ((link, hash), expires) = (invitations.NewLink("login/link"), time.GetUtcNow() + s_lifetime);

@@ -349,7 +349,9 @@ public abstract class RecoverySuite(ManagedNode node)
     [InlineData("user", "shared-mailbox convert ann@{d}")]
     [InlineData("admin", "tenant suspend {d}")]
     [InlineData("admin", "user contain ann@{d}")]
-    public async Task A_login_link_follows_the_rules_for_logins(string kind, string command)
+    [InlineData("user", "tenant terminate {d} --yes", true)]
+    [InlineData("admin", "tenant terminate {d} --yes", true)]
+    public async Task A_login_link_follows_the_rules_for_logins(string kind, string command, bool isTerminated = false)
     {
         await StartAsync("admin add ann@{d} --tenant {d}");
         var code = CodeIn(await node.OkAsync($"{kind} login-link {Ann}"));
@@ -357,8 +359,9 @@ public abstract class RecoverySuite(ManagedNode node)
         await RunAsync(command);
 
         Assert.True((await UseAsync(code)).IsRefused);
-        Assert.True(
-            (await node.Service<LoginLinks>().AddAsync(Caller.Host, new(Ann, kind == "admin"), Cancelled)).IsRefused);
+        var next = await node.Service<LoginLinks>().AddAsync(Caller.Host, new(Ann, kind == "admin"), Cancelled);
+        Assert.True(next.IsRefused);
+        Assert.Equal(isTerminated, next.Refusal.Code == ErrorCodes.Terminated);
     }
 
     [Fact]
