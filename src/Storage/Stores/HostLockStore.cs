@@ -78,14 +78,20 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
     {
         var old = await FindAsync(session, table, id).ConfigureAwait(false);
         audit.Set("locked", old is not null, message is not null).Set("message", old, message);
-        return old != message && await (message is null
-            ? session.RunAsync(
+        if (old == message)
+        {
+            return false;
+        }
+
+        var changed = message is null
+            ? await session.RunAsync(
                 $"UPDATE {table.Name} SET message = '', lifted = $2 WHERE {table.Key} = $1", id,
-                time.GetUtcNow().ToUnixTimeMilliseconds())
-            : session.RunAsync(
+                time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false)
+            : await session.RunAsync(
                 $"INSERT INTO {table.Name} ({table.Key}, message) SELECT id, $2 FROM {table.Owner} WHERE id = $1 "
-                + $"ON CONFLICT ({table.Key}) DO UPDATE SET message = excluded.message, lifted = NULL", id, message))
-            .ConfigureAwait(false) > 0;
+                + $"ON CONFLICT ({table.Key}) DO UPDATE SET message = excluded.message, lifted = NULL", id, message)
+                .ConfigureAwait(false);
+        return changed > 0;
     }
 
     private sealed record Table(string Name, string Key, string Owner);

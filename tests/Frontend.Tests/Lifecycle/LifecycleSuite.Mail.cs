@@ -1,4 +1,3 @@
-using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
