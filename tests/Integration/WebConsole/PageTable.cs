@@ -40,7 +40,6 @@ internal static partial class PageTable
     [
         .. LoginPages,
         .. OnboardingPages,
-        .. RecoveryPages,
         .. DkimPages,
         .. PolicyPages,
         .. SendingPages,
@@ -55,6 +54,9 @@ internal static partial class PageTable
         .. CertificatePages,
         .. AccessPages,
         .. UserAndDomainPages,
+
+        // These come last, because preparing an app password voids the links of its user.
+        .. RecoveryPages,
     ];
 
     /// <summary>The rows whose path contains a word of MAILCLUSTER_PAGES, or all rows if it is not set.</summary>
