@@ -38,18 +38,21 @@ internal sealed class LanguageOperations(
         });
 
     /// <summary>Keeps the language of a user's browser for mail. Only a change costs a round trip.</summary>
-    public async Task RememberBrowserAsync(Login login, IEnumerable<string?> wanted, CancellationToken cancel)
+    /// <param name="stored">The <see cref="Login.Languages"/> that were read with the login.</param>
+    public async Task RememberBrowserAsync(
+        Caller caller, (string? Own, string? Browser, string? Tenant) stored, IEnumerable<string?> wanted,
+        CancellationToken cancel)
     {
         var found = wanted.Select(mail.Languages.Find).FirstOrDefault(static language => language is not null);
-        var tag = found == mail.Languages.Choose(login.Languages.Tenant) ? null : found?.Tag;
-        if (found is null || tag == login.Languages.Browser)
+        var tag = found == mail.Languages.Choose(stored.Tenant) ? null : found?.Tag;
+        if (found is null || tag == stored.Browser)
         {
             return;
         }
 
         try
         {
-            _ = await lookup.User(login.Caller, Permission.ChangeMailbox, login.Caller.Name, cancel)
+            _ = await lookup.User(caller, Permission.ChangeMailbox, caller.Name, cancel)
                 .RunAsync(async user =>
                 {
                     await store.SetOfBrowserAsync(user, tag, cancel);

@@ -99,7 +99,8 @@ internal sealed class ConsoleSessions(
             if (login.Caller.Account is { } account)
             {
                 recent.Add(account, "console", visit.Client);
-                await languages.RememberBrowserAsync(login, visit.Requester.Languages, visit.Http.RequestAborted);
+                await languages.RememberBrowserAsync(
+                    login.Caller, login.Languages, visit.Requester.Languages, visit.Http.RequestAborted);
             }
         }
     }
