@@ -96,6 +96,9 @@ public sealed class ObjectStoreTests : IDisposable
             node.Deliver(1, mail[2]);
             Assert.Contains("objects in http", node.Admin("backup", backup), StringComparison.Ordinal);
             _bucket.Server.Start();
+
+            // The backup does not know this object, so the restored copy finds it orphaned.
+            Until.True(() => Bucket.Metric(node, "moved_total") == "1", "the body is moved", state: () => node.Log);
             node.Admin("user", "remove", Node.User(1));
             node.Admin("mailbox", "restore-backup", Node.User(1), "--file", backup);
             AssertHas(node, mail);
