@@ -16,7 +16,7 @@ internal sealed class PasswordResets(
     /// <summary>Greylisting can delay the message for a good part of this time.</summary>
     private static readonly TimeSpan s_lifetime = TimeSpan.FromHours(1);
 
-    /// <summary>A stranger can use up the daily limit. The last link must work until the next can be sent.</summary>
+    /// <summary>Anybody can use up the daily limit. The last link must work until the next can be sent.</summary>
     private static readonly TimeSpan s_lastLifetime = TimeSpan.FromHours(24);
 
     /// <summary>
@@ -92,7 +92,7 @@ internal sealed class PasswordResets(
             _ = await links.TakeAsync(link, cancel);
         }
 
-        // The requester never hears of a failure, so the link must work before its message leaves.
+        // A failure is not shown to the requester, so the link must work before its message leaves.
         async Task StoreAsync()
         {
             using var audit = requester.CallerFor(person).Audit("recovery.request", person);

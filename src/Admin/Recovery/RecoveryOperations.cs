@@ -52,7 +52,7 @@ internal sealed class RecoveryOperations(
             return null;
         });
 
-    /// <summary>Only the account's own login may confirm, because a mistyped address belongs to a stranger.</summary>
+    /// <summary>Only the account's own login may confirm, because a mistyped address is somebody else's.</summary>
     public async Task<Outcome<AccountLink>> FindProposalAsync(Caller caller, string code, CancellationToken cancel) =>
         await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Confirmation, cancel) is not { } link
         || rules.RequireRecovery(link.Person, await store.FindAsync(link.Person, cancel)) is not null

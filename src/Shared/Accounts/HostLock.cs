@@ -1,7 +1,7 @@
 namespace MailCluster.Shared.Accounts;
 
 /// <summary>
-/// What the host has done to a tenant or user, as for an unpaid bill (decision 88). SQL computes the numbers.
+/// The host's lock on a tenant or user, as for an unpaid bill (decision 88). SQL computes the numbers.
 /// </summary>
 internal enum HostLock
 {
