@@ -22,6 +22,8 @@ internal static class CachedForm
         Root = Of(structure.Root),
     }.ToByteArray();
 
+    public static byte[] Of(MessageOutline outline) => outline.ToByteArray();
+
     public static MessageHead? Head(byte[] octets) => Read(octets, static octets =>
     {
         var head = CachedHead.Parser.ParseFrom(octets);
@@ -34,6 +36,8 @@ internal static class CachedForm
         return new MessageStructure(
             structure.Extended.ToByteArray(), structure.Plain.ToByteArray(), Part(structure.Root), structure.Preview);
     });
+
+    public static MessageOutline? Outline(byte[] octets) => Read(octets, MessageOutline.Parser.ParseFrom);
 
     private static T? Read<T>(byte[] octets, Func<byte[], T> read)
         where T : class

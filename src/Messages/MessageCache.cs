@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Messages.Stored;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -40,6 +41,10 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     private readonly BoundedCache<(BodyId, MessageTraits), MessageStructure> _surrogates =
         new(StructuresMax, TimeSpan.FromHours(1), time);
 
+    private readonly BoundedCache<BodyId, MessageOutline> _outlines = new(StructuresMax, TimeSpan.FromHours(1), time);
+    private readonly BoundedCache<BodyId, MessageOutline> _longOutlines =
+        new(LongStructuresMax, TimeSpan.FromHours(1), time);
+
     /// <summary>Returns null if the entry is not in memory, and must be loaded or computed.</summary>
     public MessageHead? FindHead(BodyId body) => _heads.TryGet(body, out var head) ? head : null;
 
@@ -47,14 +52,25 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     public MessageStructure? FindStructure(BodyId body) =>
         _structures.TryGet(body, out var known) || _longStructures.TryGet(body, out known) ? known : null;
 
+    /// <summary>Like <see cref="FindOutline"/>, but the result may lack its parts.</summary>
+    public MessageOutline? FindSummary(BodyId body) => _outlines.TryGet(body, out var known) ? known : null;
+
+    /// <inheritdoc cref="FindHead"/>
+    public MessageOutline? FindOutline(BodyId body) => FindSummary(body) is { Root: not null } whole ? whole
+        : _longOutlines.TryGet(body, out var known) ? known : null;
+
     /// <summary>Loads the stored cache entries for these bodies into memory.</summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
-    public async ValueTask LookUpAsync(CachedText kind, IReadOnlyList<BodyId> bodies)
+    public ValueTask LookUpAsync(CachedText kind, IReadOnlyList<BodyId> bodies) => LookUpAsync([(kind, bodies)]);
+
+    /// <summary>Loads entries of several kinds in one round trip.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask LookUpAsync((CachedText Kind, IEnumerable<BodyId> Bodies)[] wanted)
     {
         var pages = await ReadGroup.ReadAllAsync(
-            bodies.Chunk(IMessageCache.ReadMost), some => store.ReadAsync(kind, some, CancellationToken.None))
-            .ConfigureAwait(false);
-        foreach (var (body, _, octets) in pages.SelectMany(static page => page))
+            wanted.SelectMany(static one => one.Bodies.Chunk(IMessageCache.ReadMost).Select(some => (one.Kind, some))),
+            page => store.ReadAsync(page.Kind, page.some, CancellationToken.None)).ConfigureAwait(false);
+        foreach (var (body, kind, octets) in pages.SelectMany(static page => page))
         {
             if (kind == CachedText.Envelope && CachedForm.Head(octets) is { } head)
             {
@@ -63,6 +79,10 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
             else if (kind == CachedText.BodyStructure && CachedForm.Structure(octets) is { } structure)
             {
                 _structures.Set(body, structure);
+            }
+            else if (kind == CachedText.Outline && CachedForm.Outline(octets) is { } outline)
+            {
+                _outlines.Set(body, outline);
             }
         }
     }
@@ -113,6 +133,28 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         }
 
         return structure;
+    }
+
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<MessageOutline> ReadOutlineAsync(FolderMessage message, MessageText text)
+    {
+        if (FindOutline(message.Body) is { } known)
+        {
+            return known;
+        }
+
+        var outline = await OutlineReader.ReadAsync(text).ConfigureAwait(false);
+        var octets = outline.CalculateSize();
+        var kept = octets <= OctetsMax ? outline
+            : new() { Preview = outline.Preview, HasAttachment = outline.HasAttachment };
+        _outlines.Set(message.Body, kept);
+        writer.Keep(new(message.Body, CachedText.Outline, CachedForm.Of(kept)));
+        if (octets is > OctetsMax and <= LongOctetsMax)
+        {
+            _longOutlines.Set(message.Body, outline);
+        }
+
+        return outline;
     }
 
     /// <summary>The structure of a <see cref="Surrogate"/>, which is kept in memory only.</summary>

@@ -22,6 +22,9 @@ public enum CachedText
 
     /// <summary>BODYSTRUCTURE, the offsets of the parts, and the preview.</summary>
     BodyStructure = 14,
+
+    /// <summary>The parts as JMAP describes them, the preview, and whether there is an attachment.</summary>
+    Outline = 15,
 }
 
 public readonly record struct CachedOctets(BodyId Body, CachedText Kind, byte[] Octets);

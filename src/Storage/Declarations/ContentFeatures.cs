@@ -104,6 +104,10 @@ internal static class ContentFeatures
             "tenant address book",
             OwnRow(OwnerKind.Tenant, Authority.Tenant, Flag("address_book").Or(1)),
             new DeclaredTable("tenant_book_change", OwnerKind.Tenant, "tenant", "version").Transient(SyncState)),
+        new("JMAP uploads", OfUser("upload", "expires").Transient("they expire within hours"))
+        {
+            Conversion = Conversions.OfMailbox,
+        },
         new("queued mail", OfUser("spool", null).LeftOut("this server still delivers or bounces it"))
         {
             Conversion = Conversion.Unaffected("mail that was accepted is still delivered"),

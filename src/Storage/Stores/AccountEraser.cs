@@ -95,6 +95,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
         {
             room -= table == OwnedTables.Messages
                 ? await DeleteMessagesAsync(session, account, room).ConfigureAwait(false)
+                : table == OwnedTables.Uploads ? await DeleteUploadsAsync(session, account, room).ConfigureAwait(false)
                 : await session.RunAsync(table.DeleteBatch, account, room).ConfigureAwait(false);
             if (room <= 0)
             {
@@ -105,6 +106,13 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
         _ = await session.RunAsync(QuarantineStore.ExpireOfMailbox, account).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM account WHERE id = $1", account).ConfigureAwait(false);
         return false;
+    }
+
+    private static async ValueTask<int> DeleteUploadsAsync(ISqlSession session, long mailbox, int limit)
+    {
+        var bodies = await session.NumbersAsync(OwnedTables.Uploads.DeleteBatch + " RETURNING body", mailbox, limit)
+            .ConfigureAwait(false);
+        return await UploadStore.ReleaseAsync(session, bodies).ConfigureAwait(false);
     }
 
     /// <summary>Deletes messages but leaves their bodies to the sweeper, as they may be shared or being sent.</summary>

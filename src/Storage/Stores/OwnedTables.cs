@@ -36,6 +36,8 @@ internal static class OwnedTables
     /// <summary>Holds a mailbox's removed messages too, under the negative id.</summary>
     public static readonly MailboxTable Messages = OfMailbox.Single(static table => table.Name == "message");
 
+    public static readonly MailboxTable Uploads = OfMailbox.Single(static table => table.Name == "upload");
+
     public static readonly IReadOnlyList<MailboxTable> TextIndex =
         [.. ContentFeatures.TextIndex.Tables.Select(ToMailboxTable)];
 

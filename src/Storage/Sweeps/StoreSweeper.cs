@@ -108,6 +108,7 @@ internal sealed class StoreSweeper
         (string Sql, long Before)[] tables =
         [
             (DeleteImportMarks, Before(_options.ImportMarksFor)),
+            (UploadStore.DeleteExpired, Before(TimeSpan.Zero)),
             (OutboundSql.ForgetSent, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
             (OutboundSql.ForgetOverlapping, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
             (OutboundSql.DeleteDomainFailures, Before(OutboundSql.FailureRetention)),

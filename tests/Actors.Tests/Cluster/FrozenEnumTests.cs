@@ -35,7 +35,7 @@ public sealed class FrozenEnumTests
     [InlineData(
         typeof(SpoolMarks),
         "None=0 DelayTold=1 RequiresTls=2 HeldByLimit=4 HeldByOperator=8 Failed=16 Quarantined=32 Relayed=64")]
-    [InlineData(typeof(CachedText), "Head=10 Structure=11 Envelope=13 BodyStructure=14")]
+    [InlineData(typeof(CachedText), "Head=10 Structure=11 Envelope=13 BodyStructure=14 Outline=15")]
     [InlineData(
         typeof(TraceKind),
         "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9 MessageId=32")]

@@ -8,6 +8,7 @@ internal static class LaterMigrations
         UndoParties +
         UndoHostLocks +
         UndoPlans +
+        UndoUploads +
         UndoAccountLinks +
         UndoProviderOptions +
         UndoImportOwners +
@@ -103,6 +104,8 @@ internal static class LaterMigrations
     /// <summary>The new columns of login_provider are dropped with their table.</summary>
     private const string UndoProviderOptions =
         "ALTER TABLE api_token DROP COLUMN is_for_scim; DROP INDEX user_group_external_id; ";
+
+    private const string UndoUploads = "DROP TABLE upload; ";
 
     private const string UndoAccountLinks =
         "DROP TABLE account_link; DROP TABLE recovery_address; ALTER TABLE tenant DROP COLUMN forbids_recovery; ";

@@ -1,0 +1,75 @@
+using MailCluster.Messages.Stored;
+
+namespace MailCluster.Messages;
+
+/// <summary>Divides the parts of a message into its body and its attachments, as RFC 8621 §4.1.4 suggests.</summary>
+internal sealed class BodyParts
+{
+    public BodyParts(OutlinePart root) => Divide([root], "multipart/mixed", isInAlternative: false, Text, Html);
+
+    /// <summary>The parts to show if plain text is preferred.</summary>
+    public List<OutlinePart> Text { get; } = [];
+
+    /// <summary>The parts to show if HTML is preferred.</summary>
+    public List<OutlinePart> Html { get; } = [];
+
+    public List<OutlinePart> Attachments { get; } = [];
+
+    /// <summary>Embedded images do not count. Other inline files do, because Apple Mail sends documents so.</summary>
+    public bool HasAttachment => Attachments.Exists(static part => part.Disposition switch
+    {
+        "inline" => !IsMedia(part) && part.Name.Length > 0,
+        "" => !IsMedia(part) || part.Cid.Length == 0,
+        _ => true,
+    });
+
+    /// <summary>Lists the parts that are not multiparts, depth first.</summary>
+    public static IEnumerable<OutlinePart> Leaves(OutlinePart part) =>
+        part.Number > 0 ? [part] : part.Parts.SelectMany(Leaves);
+
+    private static bool IsMedia(OutlinePart part) => part.Type.Split('/')[0] is "image" or "audio" or "video";
+
+    private void Divide(
+        IEnumerable<OutlinePart> parts, string parent, bool isInAlternative, List<OutlinePart>? text,
+        List<OutlinePart>? html)
+    {
+        const string alternative = "multipart/alternative";
+        var (textBefore, htmlBefore) = (Text.Count, Html.Count);
+        foreach (var (index, part) in parts.Index())
+        {
+            var (isPlain, isHtml, isMedia) = (part.Type == "text/plain", part.Type == "text/html", IsMedia(part));
+            if (part.Number == 0)
+            {
+                Divide(part.Parts, part.Type, isInAlternative || part.Type == alternative, text, html);
+            }
+            else if (part.Disposition == "attachment" || !(isPlain || isHtml || isMedia)
+                || (index > 0 && (parent == "multipart/related" || (!isMedia && part.Name.Length > 0))))
+            {
+                Attachments.Add(part);
+            }
+            else if (parent == alternative)
+            {
+                ((isPlain ? text : isHtml ? html : null) ?? Attachments).Add(part);
+            }
+            else
+            {
+                html = isInAlternative && isPlain ? null : html;
+                text = isInAlternative && isHtml ? null : text;
+                text?.Add(part);
+                html?.Add(part);
+
+                // The RFC's code loses a text that is in neither list, but its definition makes it an attachment.
+                if (isMedia ? text is null || html is null : text is null && html is null)
+                {
+                    Attachments.Add(part);
+                }
+            }
+        }
+
+        if (parent == alternative && text is not null && html is not null)
+        {
+            text.AddRange(text.Count == textBefore ? html[htmlBefore..] : []);
+            html.AddRange(html.Count == htmlBefore ? text[textBefore..] : []);
+        }
+    }
+}
