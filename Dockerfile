@@ -20,6 +20,7 @@ COPY src/Messages/MailCluster.Messages.csproj src/Messages/packages.lock.json sr
 COPY src/Calendars/MailCluster.Calendars.csproj src/Calendars/packages.lock.json src/Calendars/
 COPY src/Objects/MailCluster.Objects.csproj src/Objects/packages.lock.json src/Objects/
 COPY src/Dav/MailCluster.Dav.csproj src/Dav/packages.lock.json src/Dav/
+COPY src/Jmap/MailCluster.Jmap.csproj src/Jmap/packages.lock.json src/Jmap/
 COPY src/Cluster/MailCluster.Cluster.csproj src/Cluster/packages.lock.json src/Cluster/
 COPY src/Intake/MailCluster.Intake.csproj src/Intake/packages.lock.json src/Intake/
 COPY src/Admin/MailCluster.Admin.csproj src/Admin/packages.lock.json src/Admin/

@@ -1,6 +1,7 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Web;
 using MailCluster.Calendars;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;
@@ -14,7 +15,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace MailCluster.Dav;
 
 /// <summary>Serves CalDAV and CardDAV: authenticates each request and passes it to its method (decision 54).</summary>
-internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServices services)
+internal sealed class DavServer(DavSettings settings, HttpLogins logins, DavServices services)
 {
     /// <summary>There are no locks, so class 2 is missing (RFC 4918 §18).</summary>
     private const string Compliance =
@@ -49,11 +50,11 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
 
     private readonly KeyedSlots<AccountId> _slots = new(settings.MaxRequestsPerUser);
 
-    public static DavServer Create(IServiceProvider node, DavSettings settings)
+    public static DavServer Create(IServiceProvider node, DavSettings settings, HttpService service)
     {
         var scheduler = ActivatorUtilities.CreateInstance<CalendarScheduler>(node);
         return new(
-            settings, ActivatorUtilities.CreateInstance<DavLogins>(node, settings),
+            settings, ActivatorUtilities.CreateInstance<HttpLogins>(node, service),
             ActivatorUtilities.CreateInstance<DavServices>(
                 node, scheduler, ActivatorUtilities.CreateInstance<BusyTimes>(node),
                 ActivatorUtilities.CreateInstance<SharedCalendarWriter>(node, scheduler)));
@@ -157,10 +158,10 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         }
 
         headers["DAV"] = Compliance;
-        var (user, error) = await logins.AuthenticateAsync(http);
+        var (user, refusal) = await logins.AuthenticateAsync(http);
         if (user is null)
         {
-            return error;
+            return new(refusal!.Status, refusal.Text);
         }
 
         // Request.Path cannot tell "%2F" from "%252F".
@@ -168,7 +169,7 @@ internal sealed class DavServer(DavSettings settings, DavLogins logins, DavServi
         var request = new DavRequest(http, path, user, services);
         var name = http.Request.Method;
         using var share = name == "REPORT" ? new BulkReads(user.Tenant) : null;
-        error = await request.IsForeignAsync(path)
+        var error = await request.IsForeignAsync(path)
                 ? await _slots.RunAsync(user.Account, () => DenyAsync(request), http.RequestAborted)
             : request.Depth < 0 ? DavError.BadRequest("The Depth header must be 0, 1 or infinity.")
             : request.Header("Content-Encoding") is not (null or "identity")

@@ -165,6 +165,7 @@ internal static class Composition
         services.AddWebListeners();
         services.AddConsole();
         services.AddDav(options.Dav);
+        services.AddJmap(options);
         services.AddAcme(options);
         services.AddDiscovery(options);
         AddJobs(services, options, store);

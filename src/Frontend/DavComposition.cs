@@ -3,7 +3,7 @@ using MailCluster.Dav;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
-using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Frontend;
 
@@ -31,32 +31,9 @@ internal static class DavComposition
     {
         var options = node.GetRequiredService<MailClusterOptions>();
         var metrics = node.GetRequiredService<DavMetrics>();
-        var settings = new DavSettings(
-            options.Dav.AllowPlainHttp, options.Dav.MaxRequestsPerUser, TicketCheck(node, options), metrics.LoggedIn,
-            metrics.Answered);
-        return DavServer.Create(node, settings).InvokeAsync;
-    }
-
-    private static Func<byte[], ValueTask<SaslAnswer>>? TicketCheck(IServiceProvider node, MailClusterOptions options)
-    {
-        if (SystemMechanisms.FindNegotiate(options) is not { } negotiate)
-        {
-            return null;
-        }
-
-        var log = node.GetRequiredService<ILogger<SaslOffer>>();
-        if (negotiate.IsFault)
-        {
-            SaslLog.CannotBeOffered(log, negotiate.Name, negotiate.Words);
-            return null;
-        }
-
-        SaslLog.Offered(log, negotiate.Name, "dav", negotiate.Words);
-        var contexts = node.GetRequiredService<SecurityContexts>();
-        return async token =>
-        {
-            using var slot = new ContextSlot();
-            return await contexts.AskAsync("dav", new SaslStep.AcceptToken(SaslPackage.Kerberos, token, true), slot);
-        };
+        var service = new HttpService(
+            "dav", UserSwitches.Dav, "Calendars and contacts", options.Dav.AllowPlainHttp,
+            HttpTickets.CreateCheck(node, "dav"), metrics.LoggedIn);
+        return DavServer.Create(node, new(options.Dav.MaxRequestsPerUser, metrics.Answered), service).InvokeAsync;
     }
 }

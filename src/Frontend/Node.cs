@@ -14,6 +14,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Directories;
 using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Recovery;
+using MailCluster.Admin.Web;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
@@ -82,6 +83,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<CertificateWatch>(), app.Services.GetRequiredService<MilterMetrics>(),
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<DavMetrics>(),
+            app.Services.GetRequiredService<JmapMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<PolicyMetrics>();
         _ = app.Services.GetRequiredService<LearningMetrics>();

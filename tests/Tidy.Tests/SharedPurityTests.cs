@@ -62,9 +62,10 @@ public sealed class SharedPurityTests
     [InlineData("Intake", "Storage", "Remote", "Messages")]
     [InlineData("Admin", "Cluster", "Intake", "Calendars")]
     [InlineData("Dav", "Admin")]
+    [InlineData("Jmap", "Admin")]
     [InlineData("Import", "Admin")]
     [InlineData("Web", "Import")]
-    [InlineData("Frontend", "Web", "Dav", "Conformance", "LoadTest")]
+    [InlineData("Frontend", "Web", "Dav", "Jmap", "Conformance", "LoadTest")]
     public void A_layer_refers_only_to_the_one_below(string project, params string[] below) => Assert.Equal(
         below.Select(name => $"MailCluster.{name}"),
         XDocument.Parse(Repository.Read($"src/{project}/MailCluster.{project}.csproj")).Descendants("ProjectReference")

@@ -39,8 +39,8 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
 
     /// <summary>Returns null if all nodes know the switches.</summary>
     public static Refusal? RequireUpgrade(ClusterUpgrade cluster, UserSwitches switches) =>
-        cluster.IsPast07 || (switches & ~UserSwitches.Services) == 0 ? null : Refusal.Upgrading(
-            "Older nodes would ignore the switches sharing and visible. Upgrade all nodes.");
+        cluster.IsPast07 || switches < UserSwitches.Sharing ? null : Refusal.Upgrading(
+            "Older nodes would ignore the switches jmap, sharing and visible. Upgrade all nodes.");
 
     private Refusal? Check(SwitchChange change)
     {

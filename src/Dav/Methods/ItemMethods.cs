@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
+using MailCluster.Admin.Web;
 using MailCluster.Calendars.Cards;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;
@@ -46,7 +47,7 @@ internal static class ItemMethods
             return refusal;
         }
 
-        if (await RequestBody.ReadAsync(request.Http, CollectionLimits.ItemOctetsMax) is not { } data)
+        if (await HttpBody.ReadAsync(request.Http, CollectionLimits.ItemOctetsMax) is not { } data)
         {
             return WriteErrors.TooLarge(path);
         }
@@ -177,7 +178,7 @@ internal static class ItemMethods
             return DavError.BadRequest("An item can only be replaced as a whole.");
         }
 
-        return (request.Path.IsContacts, RequestBody.MediaType(request.Http)) switch
+        return (request.Path.IsContacts, HttpBody.MediaType(request.Http)) switch
         {
             (_, null or "" or "application/octet-stream") or (false, "text/calendar") => null,
             (true, "text/vcard" or "text/x-vcard" or "text/directory") => null,

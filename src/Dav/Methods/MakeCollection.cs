@@ -1,4 +1,5 @@
 using MailCluster.Actors.Collections;
+using MailCluster.Admin.Web;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Properties;
 using MailCluster.Dav.Xml;
@@ -21,7 +22,7 @@ internal static class MakeCollection
 
         var (body, error) = await RequestBody.ReadXmlAsync(request.Http);
         var root = isCalendarMethod ? Name.CalDav("mkcalendar") : Name.Dav("mkcol");
-        var isXml = RequestBody.MediaType(request.Http) is "application/xml" or "text/xml";
+        var isXml = HttpBody.MediaType(request.Http) is "application/xml" or "text/xml";
         if ((body is not null && body.Name != root) || (error is not null && !isXml))
         {
             return new(StatusCodes.Status415UnsupportedMediaType, $"The body must be the XML element {root.Local}.");

@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Admin.Web;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Reports;
@@ -19,13 +20,13 @@ internal static class OutboxPost
             return DavError.NotAllowed;
         }
 
-        if (RequestBody.MediaType(request.Http) != "text/calendar")
+        if (HttpBody.MediaType(request.Http) != "text/calendar")
         {
             return DavError.Forbidden(
                 Name.CalDav("supported-calendar-data"), "The Content-Type must be text/calendar.");
         }
 
-        if (await RequestBody.ReadAsync(request.Http, BytesMax) is not { } data)
+        if (await HttpBody.ReadAsync(request.Http, BytesMax) is not { } data)
         {
             return DavError.Forbidden(
                 Name.CalDav("max-resource-size"), $"A request may have at most {BytesMax} bytes.");

@@ -67,6 +67,8 @@ public sealed record MailClusterOptions
 
     internal DavOptions Dav { get; init; } = new();
 
+    internal JmapOptions Jmap { get; init; } = new();
+
     public required LogOptions Log { get; init; }
 
     public required TelemetryOptions Telemetry { get; init; }
@@ -176,6 +178,7 @@ public sealed record MailClusterOptions
                 "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
             Console = reader.Section("Console", "The web console's name, logo and sessions.", ConsoleOptions.Read),
             Dav = reader.Section("Dav", "Calendars and contacts over CalDAV and CardDAV.", DavOptions.Read),
+            Jmap = reader.Section("Jmap", "Mail over JMAP.", JmapOptions.Read),
             Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",

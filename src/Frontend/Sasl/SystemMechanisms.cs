@@ -74,7 +74,7 @@ internal static class SystemMechanisms
             found.Add(FindGssapi(SetVariable(KeytabVariable, options.Accounts.KerberosKeytabFile)));
         }
 
-        if (options.Dav.Enabled && !options.Web.Bindings.IsEmpty)
+        if ((options.Dav.Enabled || options.Jmap.Enabled) && !options.Web.Bindings.IsEmpty)
         {
             _ = SetVariable(KeytabVariable, options.Accounts.KerberosKeytabFile);
         }

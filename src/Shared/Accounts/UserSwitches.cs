@@ -26,9 +26,10 @@ internal enum UserSwitches
 
     /// <summary>Other users find the user in searches, lists and requests for busy times.</summary>
     Visible = 256,
+    Jmap = 512,
 
     /// <summary>The switches that containment turns off.</summary>
-    Services = Imap | Pop3 | Smtp | Sieve | Dav | Sending | OutsideForwarding,
+    Services = Imap | Pop3 | Smtp | Sieve | Dav | Sending | OutsideForwarding | Jmap,
     All = Services | Sharing | Visible,
 }
 
@@ -56,6 +57,7 @@ internal static class ProtocolSwitch
         "pop3" => UserSwitches.Pop3,
         "smtp" => UserSwitches.Smtp,
         "sieve" => UserSwitches.Sieve,
+        "jmap" => UserSwitches.Jmap,
         _ => throw new ArgumentOutOfRangeException(nameof(protocol), protocol, "The protocol has no switch."),
     };
 }

@@ -27,7 +27,8 @@ internal sealed class WebMetrics
             .WithSeries(("reason", [NodeLimit, SourceLimit, BadProxyHeader]));
         _requests = meter.CreateCounter<long>(
             "mailcluster.web.requests", "{request}", "Requests to the web listeners, by area and class of status.")
-            .WithSeries(("area", ["api", "console", "dav", "discovery", "scim", "none"]), ("status", StatusClasses));
+            .WithSeries(
+                ("area", ["api", "console", "dav", "discovery", "jmap", "scim", "none"]), ("status", StatusClasses));
     }
 
     public void Opened() => _open.Add(1);

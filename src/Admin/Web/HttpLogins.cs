@@ -14,38 +14,43 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Stores.SingleSignOn;
 using Microsoft.AspNetCore.Connections.Features;
 
-namespace MailCluster.Dav.Http;
+namespace MailCluster.Admin.Web;
 
 /// <summary>
 /// Authenticates requests by Basic (RFC 7617), Negotiate (RFC 4559) or Bearer (RFC 6750), under the password rules and
 /// the limits on failed logins of the mail protocols (decision 10).
 /// </summary>
-internal sealed class DavLogins(
-    DavSettings settings, PasswordVerifier verifier, AccountDirectory directory, AccountOptions accounts,
+internal sealed class HttpLogins(
+    HttpService service, PasswordVerifier verifier, AccountDirectory directory, AccountOptions accounts,
     SourceLimits limits, AppPasswordUses uses, LoginRecorder recent, FailedLogins failedLogins, ProviderUse providers,
     Func<TokenLogins> tokens, TimeProvider time)
 {
     private const string Basic = "Basic";
     private const string Negotiate = "Negotiate";
     private const string Bearer = "Bearer";
-    private const string Realm = "realm=\"Calendars and contacts\"";
 
     /// <summary>How long a connection's login saves the password check, which may be an LDAP bind.</summary>
     private static readonly TimeSpan LoginLifetime = TimeSpan.FromMinutes(1);
 
-    private static readonly DavError Unauthorized = new(
+    private static readonly LoginRefusal Unauthorized = new(
         StatusCodes.Status401Unauthorized,
         "Log in with your mail address and password. With a second factor, use an app password.");
 
-    private static readonly DavError TooMany = new(
+    private static readonly LoginRefusal TooMany = new(
         StatusCodes.Status429TooManyRequests, "Too many logins have failed. Wait a few minutes, and then try again.");
 
-    private static readonly DavError NeedsTls = DavError.Forbidden(
-        "Calendars and contacts need HTTPS. Behind a proxy, the administrator must set ForwardedHeadersFrom.");
+    private static readonly LoginRefusal NeedsTls = new(
+        StatusCodes.Status403Forbidden,
+        "Logins need HTTPS. Behind a proxy, the administrator must set ForwardedHeadersFrom.");
 
-    public async ValueTask<(SaslIdentity? User, DavError? Error)> AuthenticateAsync(HttpContext http)
+    private static readonly LoginRefusal Unavailable = new(
+        StatusCodes.Status503ServiceUnavailable, "The service is temporarily unavailable. Try again later.");
+
+    private string Realm => $"realm=\"{service.Realm}\"";
+
+    public async ValueTask<(SaslIdentity? User, LoginRefusal? Error)> AuthenticateAsync(HttpContext http)
     {
-        if (!http.Request.IsHttps && !settings.AllowsPlainHttp)
+        if (!http.Request.IsHttps && !service.AllowsPlainHttp)
         {
             return (null, NeedsTls);
         }
@@ -59,14 +64,14 @@ internal sealed class DavLogins(
         var bearer = providers.IssuesTokens ? TokenExchange.ReadBearer(header) : null;
         var (user, error) = bearer is not null ? await BearerAsync(http, header, bearer)
             : TokenOf(header, Basic) is { } credentials ? await BasicAsync(http, header, credentials)
-            : settings.AcceptTicket is not null && TokenOf(header, Negotiate) is { } ticket
+            : service.AcceptTicket is not null && TokenOf(header, Negotiate) is { } ticket
                 ? await NegotiateAsync(http, ticket)
             : (null, Unauthorized);
         if (error == Unauthorized)
         {
             string?[] challenges =
             [
-                settings.AcceptTicket is null ? null : Negotiate,
+                service.AcceptTicket is null ? null : Negotiate,
                 $"{Basic} {Realm}, charset=\"UTF-8\"",
                 bearer is not null ? $"{Bearer} {Realm}, error=\"invalid_token\""
                     : providers.IssuesTokens ? $"{Bearer} {Realm}" : null,
@@ -101,25 +106,26 @@ internal sealed class DavLogins(
     /// share connections. A suspension or a changed password ends the login at once.
     /// </summary>
     private async ValueTask<SaslIdentity?> ResumeAsync(HttpContext http, string header) =>
-        ItemsOf(http)?.TryGetValue(typeof(Login), out var item) == true && item is Login last
+        ItemsOf(http)?.TryGetValue(this, out var item) == true && item is Login last
         && time.GetElapsedTime(last.Timestamp) < LoginLifetime && last.Client.Equals(ClientOf(http))
         && CryptographicOperations.FixedTimeEquals(
             MemoryMarshal.AsBytes(header.AsSpan()), MemoryMarshal.AsBytes(last.Header.AsSpan()))
         && await directory.FindLoginAsync(last.User.Address, http.RequestAborted) is { Suspended: false } now
-        && !now.SwitchedOff.HasFlag(UserSwitches.Dav) && !now.IsClosed && !now.IsLocked
+        && !now.SwitchedOff.HasFlag(service.Switch) && !now.IsClosed && !now.IsLocked
         && (now.Id, now.Tenant, now.CredentialVersion, now.NeedsAppPassword)
             == (last.User.Account, last.User.Tenant, last.Account.CredentialVersion, last.Account.NeedsAppPassword)
         && (last.User.ProviderSubject ?? now.ProviderSubject) == now.ProviderSubject
         && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
-            ? last.User : null;
+            ? last.User with { SwitchedOff = now.SwitchedOff } : null;
 
-    private async ValueTask<(SaslIdentity?, DavError?)> BasicAsync(HttpContext http, string header, byte[] credentials)
+    private async ValueTask<(SaslIdentity?, LoginRefusal?)> BasicAsync(
+        HttpContext http, string header, byte[] credentials)
     {
         // Older clients ignore the charset parameter and send ISO-8859-1 (RFC 7617 Appendix B.2).
         var text = (Utf8.IsValid(credentials) ? Encoding.UTF8 : Encoding.Latin1).GetString(credentials);
         if (text.Split(':', 2) is not [{ Length: > 0 } name, { Length: > 0 } password] || text.Contains('\0'))
         {
-            settings.CountLogin(Basic, "malformed");
+            service.CountLogin(Basic, "malformed");
             return (null, Unauthorized);
         }
 
@@ -138,13 +144,13 @@ internal sealed class DavLogins(
         var answer = await verifier.CheckAsync(new("", name, password), CancellationToken.None);
         if (answer is SaslAnswer.PasswordAccepted { Identity: var user } && account?.Id == user.Account)
         {
-            ItemsOf(http)?[typeof(Login)] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
+            ItemsOf(http)?[this] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
         }
 
         return await ConcludeAsync(http, Basic, name, verdict, answer);
     }
 
-    private async ValueTask<(SaslIdentity?, DavError?)> BearerAsync(HttpContext http, string header, string token)
+    private async ValueTask<(SaslIdentity?, LoginRefusal?)> BearerAsync(HttpContext http, string header, string token)
     {
         var verdict = await JudgeAsync(http, null);
         if (verdict.IsRefused)
@@ -156,14 +162,14 @@ internal sealed class DavLogins(
         var user = answer.FindUser();
         if (user is not null && await directory.FindLoginAsync(user.Address, CancellationToken.None) is { } account)
         {
-            ItemsOf(http)?[typeof(Login)] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
+            ItemsOf(http)?[this] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
         }
 
         return await ConcludeAsync(http, Bearer, user?.Address, verdict, answer);
     }
 
     /// <summary>Kerberos needs a single token, so no security context outlives its request.</summary>
-    private async ValueTask<(SaslIdentity?, DavError?)> NegotiateAsync(HttpContext http, byte[] ticket)
+    private async ValueTask<(SaslIdentity?, LoginRefusal?)> NegotiateAsync(HttpContext http, byte[] ticket)
     {
         var verdict = await JudgeAsync(http, null);
         if (verdict.IsRefused)
@@ -171,7 +177,7 @@ internal sealed class DavLogins(
             return (null, TooMany);
         }
 
-        var answer = await settings.AcceptTicket!(ticket);
+        var answer = await service.AcceptTicket!(ticket);
         if (answer is not SaslAnswer.ContextEstablished established
             || PrincipalName.ParseKerberos(established.Name)?.Ask(accounts.Realms) is not { } find)
         {
@@ -208,27 +214,27 @@ internal sealed class DavLogins(
         return verdict;
     }
 
-    private async ValueTask<(SaslIdentity?, DavError?)> ConcludeAsync(
+    private async ValueTask<(SaslIdentity?, LoginRefusal?)> ConcludeAsync(
         HttpContext http, string scheme, string? name, LogonVerdict verdict, SaslAnswer answer)
     {
-        if (answer is SaslAnswer.Unavailable || ProtocolSwitch.IsClosed(answer, UserSwitches.Dav))
+        if (answer is SaslAnswer.Unavailable || ProtocolSwitch.IsClosed(answer, service.Switch))
         {
-            settings.CountLogin(scheme, "unavailable");
-            return (null, DavError.Unavailable);
+            service.CountLogin(scheme, "unavailable");
+            return (null, Unavailable);
         }
 
-        var switchedOff = ProtocolSwitch.Refuse(answer, UserSwitches.Dav);
+        var switchedOff = ProtocolSwitch.Refuse(answer, service.Switch);
         answer = switchedOff ?? answer;
         if (((answer as SaslAnswer.PasswordAccepted)?.Identity ?? (answer as SaslAnswer.Account)?.Identity) is { } user)
         {
-            settings.CountLogin(scheme, "accepted");
+            service.CountLogin(scheme, "accepted");
             limits.Logons.Succeeded(LogonName.Of(name!), SourceOf(http));
             uses.Note(user);
-            recent.Add(user.Account, "dav", ClientOf(http));
+            recent.Add(user.Account, service.Protocol, ClientOf(http));
             return (user, null);
         }
 
-        settings.CountLogin(scheme, "refused");
+        service.CountLogin(scheme, "refused");
         if (answer is not SaslAnswer.Account { IsExpired: true })
         {
             limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
@@ -242,7 +248,7 @@ internal sealed class DavLogins(
     }
 
     private void Trace(HttpContext http, string? name, string reason) =>
-        failedLogins.Add("dav", ClientOf(http).ToString(), name ?? "", reason);
+        failedLogins.Add(service.Protocol, ClientOf(http).ToString(), name ?? "", reason);
 
     private sealed record Login(
         string Header, IPAddress Client, SaslIdentity User, AccountRecord Account, long Timestamp);

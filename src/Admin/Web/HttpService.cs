@@ -1,0 +1,14 @@
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Admin.Web;
+
+/// <summary>A protocol over HTTP whose users log in through <see cref="HttpLogins"/>.</summary>
+/// <param name="Protocol">The name in the trace and in the list of logins.</param>
+/// <param name="AcceptTicket">Checks a Negotiate token. Null if the keytab has no key for HTTP.</param>
+/// <param name="CountLogin">Receives the scheme and the verdict of each login attempt.</param>
+internal sealed record HttpService(
+    string Protocol, UserSwitches Switch, string Realm, bool AllowsPlainHttp,
+    Func<byte[], ValueTask<SaslAnswer>>? AcceptTicket, Action<string, string> CountLogin);
+
+internal sealed record LoginRefusal(int Status, string Text);

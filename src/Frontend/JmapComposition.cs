@@ -1,0 +1,46 @@
+using System.Runtime.CompilerServices;
+using MailCluster.Admin.Web;
+using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Sasl;
+using MailCluster.Jmap;
+using MailCluster.Shared.Accounts;
+
+namespace MailCluster.Frontend;
+
+/// <summary>Registers JMAP on the web listeners.</summary>
+internal static class JmapComposition
+{
+    private static readonly PathString[] Roots = ["/jmap", "/.well-known/jmap"];
+
+    public static void AddJmap(this IServiceCollection services, MailClusterOptions options)
+    {
+        services.AddSingleton<JmapMetrics>();
+        if (options.Jmap.Enabled)
+        {
+            AddServer(services, options);
+        }
+    }
+
+    /// <summary>The server's assembly is loaded only when this method runs.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void AddServer(IServiceCollection services, MailClusterOptions options)
+    {
+        var settings = new JmapSettings
+        {
+            AllowedOrigins = options.Jmap.AllowedOrigins,
+            MaxRequestsPerUser = options.Jmap.MaxRequestsPerUser,
+            MaxUploadSize = options.Jmap.MaxUploadSize,
+        };
+        services.AddSingleton(node => new JmapFeatures(node, settings));
+        services.AddSingleton(new WebArea(
+            "jmap", static context => Array.Exists(Roots, context.Request.Path.StartsWithSegments), Build));
+    }
+
+    private static RequestDelegate Build(IServiceProvider node)
+    {
+        var service = new HttpService(
+            "jmap", UserSwitches.Jmap, "Mail", node.GetRequiredService<MailClusterOptions>().Jmap.AllowPlainHttp,
+            HttpTickets.CreateCheck(node, "jmap"), node.GetRequiredService<JmapMetrics>().LoggedIn);
+        return JmapServer.Create(node, ActivatorUtilities.CreateInstance<HttpLogins>(node, service));
+    }
+}

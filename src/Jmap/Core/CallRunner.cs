@@ -1,0 +1,88 @@
+using MailCluster.Actors;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Web;
+
+namespace MailCluster.Jmap.Core;
+
+/// <summary>Runs the method calls of a request in order (RFC 8620 §3).</summary>
+internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, TimeProvider time, ILogger<CallRunner> log)
+{
+    private readonly Dictionary<string, JmapMethod> _methods =
+        features.All.SelectMany(static feature => feature.Methods).ToDictionary(static method => method.Name);
+
+    public Dictionary<string, Capability> Capabilities { get; } =
+        features.All.SelectMany(static feature => feature.Capabilities).ToDictionary(static one => one.Uri);
+
+    public async ValueTask<List<Invocation>> RunAsync(JmapRequest request, Invocation[] calls)
+    {
+        var responses = new List<Invocation>();
+        foreach (var call in calls)
+        {
+            request.Aborted.ThrowIfCancellationRequested();
+            var method = _methods.GetValueOrDefault(call.Name);
+            var error = method is null ? new("unknownMethod")
+                : !request.Using.Contains(method.Capability)
+                    ? new("unknownMethod", $"Add {method.Capability} to 'using'.")
+                : ResultReferences.Resolve(call.Arguments, responses, request);
+            if (error is not null)
+            {
+                metrics.Called(method?.Name, error.Type, TimeSpan.Zero);
+                responses.Add(new("error", error.ToJson(), call.Id));
+            }
+            else
+            {
+                await AnswerAsync(request, call, responses);
+            }
+        }
+
+        return responses;
+    }
+
+    private async ValueTask AnswerAsync(JmapRequest request, Invocation invocation, List<Invocation> responses)
+    {
+        var (method, start) = (_methods[invocation.Name], time.GetTimestamp());
+        var call = new JmapCall(request, request.Primary, new(invocation.Arguments));
+        MethodResult result;
+        try
+        {
+            (call, var error) = method.HasAccount ? await ChooseAccountAsync(call, method) : (call, null);
+            result = error ?? await method.RunAsync(call);
+        }
+        catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
+        {
+            result = call.MayHaveWritten ? JmapError.PartialFail : JmapError.Unavailable;
+        }
+        catch (Exception e) when (e is not OperationCanceledException || !request.Aborted.IsCancellationRequested)
+        {
+            // The client still needs the results of the other calls, which may have sent mail.
+            JmapLog.MethodFailed(log, method.Name, request.User.Address, e);
+            result = call.MayHaveWritten ? JmapError.PartialFail : new("serverFail", "The server's log has the cause.");
+        }
+
+        metrics.Called(method.Name, result.Error?.Type, time.GetElapsedTime(start));
+        if (result.Value is not { } response)
+        {
+            responses.Add(new("error", result.Error!.ToJson(), invocation.Id));
+            return;
+        }
+
+        if (method.HasAccount)
+        {
+            response["accountId"] = call.Account.Id;
+        }
+
+        responses.Add(invocation with { Arguments = response });
+        if (call.ImplicitCall is var (name, arguments))
+        {
+            await AnswerAsync(request, new(name, arguments, invocation.Id), responses);
+        }
+    }
+
+    private async ValueTask<(JmapCall, JmapError?)> ChooseAccountAsync(JmapCall call, JmapMethod method) =>
+        call.Arguments.Text("accountId") is not { } id
+            ? (call, JmapError.InvalidArguments("'accountId' must be the id of an account of the session."))
+        : await call.Request.FindAccountAsync(id) is not { } account ? (call, JmapError.AccountNotFound)
+        : !Capabilities[method.Capability].IsIn(account) ? (call, new("accountNotSupportedByMethod"))
+        : method.Writes && account.IsReadOnly ? (call, new("accountReadOnly"))
+        : (call with { Account = account }, null);
+}

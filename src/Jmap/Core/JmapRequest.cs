@@ -1,0 +1,85 @@
+using MailCluster.Actors.Sharing;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Jmap.Core;
+
+/// <summary>One HTTP request of a user who has logged in. What it caches is read again by the next request.</summary>
+internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDependencies services)
+{
+    /// <summary>Bounds what result references and body values multiply (invariant I8).</summary>
+    private const long ResponseBytesMax = 96 << 20;
+
+    private JmapAccount[]? _accounts;
+    private long _reserved;
+
+    public HttpContext Http => http;
+
+    public SaslIdentity User => user;
+
+    public CancellationToken Aborted => http.RequestAborted;
+
+    public MailboxAccess Access => field ??= new(services, user);
+
+    /// <summary>The mailbox that the login has opened. A master login opens another user's.</summary>
+    public JmapAccount Primary { get; } = user.Delegation is { } other
+        ? new(user.Mailbox, other.Address, IsPersonal: false, other.Rights, other.Rights, user.SwitchedOff)
+        : new(user.Mailbox, user.Address, IsPersonal: true, AccessRights.Owner, AccessRights.Owner, user.SwitchedOff);
+
+    /// <summary>Whether others share anything with the user, if a call has read that. False saves a query.</summary>
+    public bool? HasShares { get; set; }
+
+    public string[] Using { get; set; } = [];
+
+    public Dictionary<string, string> CreatedIds { get; } = [];
+
+    /// <summary>The bytes that the response may still take.</summary>
+    public long Room => ResponseBytesMax - _reserved;
+
+    /// <summary>Replaces "#" and a creation id (RFC 8620 §5.3). An unknown one stays, and matches no object.</summary>
+    public string Resolve(string id) => id is ['#', .. var name] ? CreatedIds.GetValueOrDefault(name, id) : id;
+
+    /// <summary>If this fails, the call must end with <see cref="JmapError.ResponseTooLarge"/>.</summary>
+    public bool TryReserve(long bytes)
+    {
+        var fits = bytes <= Room;
+        _reserved += fits ? bytes : 0;
+        return fits;
+    }
+
+    /// <summary>Returns null both for an account that does not exist and for one that the user may not use.</summary>
+    public async ValueTask<JmapAccount?> FindAccountAsync(string? id) =>
+        id == Primary.Id ? Primary : Array.Find(await ListAccountsAsync(), account => account.Id == id);
+
+    public async ValueTask<JmapAccount[]> ListAccountsAsync() => _accounts ??=
+        HasShares == false || user.Delegation is not null ? [Primary] :
+        [
+            Primary,
+            .. (await services.Shares.ListReceivedAsync(user.Account, null, ShareKind.Mailbox, ShareKind.Folder))
+                .Where(static share => share.Allows(UserSwitches.Jmap))
+                .GroupBy(static share => share.Owner, (_, shares) => Combine([.. shares]))
+                .Where(static account => account.AnyRights.Has(AccessRights.Lookup))
+                .OrderBy(static account => account.Mailbox.Value),
+        ];
+
+    /// <summary>Returns a request with empty caches, for an event stream that must read the rights again.</summary>
+    public JmapRequest Renew() => new(http, user, services);
+
+    private JmapAccount Combine(ReceivedShare[] shares) => new(
+        shares[0].Owner, shares[0].OwnerAddress, IsPersonal: false,
+        Array.Find(shares, static share => share.Part.Kind == ShareKind.Mailbox)?.Rights ?? AccessRights.None,
+        shares.Aggregate(AccessRights.None, static (rights, share) => rights | share.Rights),
+        user.SwitchedOff | shares[0].OwnerState.SwitchedOff);
+}
+
+/// <summary>One method call.</summary>
+/// <param name="Account">The primary account, for a method without "accountId".</param>
+internal sealed record JmapCall(JmapRequest Request, JmapAccount Account, JsonFields Arguments)
+{
+    /// <summary>A call that runs after this one has succeeded, and answers under its id (RFC 8620 §3.2).</summary>
+    public (string Name, JsonObject Arguments)? ImplicitCall { get; set; }
+
+    /// <summary>Set it before the first write. A later exception is then reported as serverPartialFail.</summary>
+    public bool MayHaveWritten { get; set; }
+}

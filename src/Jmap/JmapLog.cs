@@ -1,0 +1,7 @@
+namespace MailCluster.Jmap;
+
+internal static partial class JmapLog
+{
+    [LoggerMessage(6000, LogLevel.Error, "The JMAP method {Method} failed for {User}. This is a bug; please report it.")]
+    public static partial void MethodFailed(ILogger log, string method, string user, Exception fault);
+}

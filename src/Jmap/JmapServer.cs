@@ -1,0 +1,127 @@
+using MailCluster.Actors;
+using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Web;
+using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Http;
+using Microsoft.AspNetCore.Cors.Infrastructure;
+using Microsoft.AspNetCore.Diagnostics;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+
+namespace MailCluster.Jmap;
+
+/// <summary>Serves JMAP: authenticates each request, and passes it to its route.</summary>
+internal sealed class JmapServer(
+    HttpLogins logins, JmapFeatures features, SessionResource session, ApiResource api, RequestCounts running,
+    JmapSettings settings, AccessDependencies access, ClusterUpgrade upgrade, JmapMetrics metrics)
+{
+    /// <summary>Kestrel discards this much of a body beyond the limits, so that the client can read the error.</summary>
+    private const long DiscardedBytesMax = 256 << 20;
+
+    private static readonly Problem Upgrading = Problem.Unavailable with
+    {
+        Detail = "JMAP is available as soon as all nodes of the cluster have been upgraded.",
+    };
+
+    private readonly JmapRoute[] _routes =
+    [
+        new("POST", "api", api.ServeAsync) { ConcurrencyLimit = "maxConcurrentRequests" },
+        new("GET", "session", session.ServeAsync),
+        .. features.All.SelectMany(static feature => feature.Routes),
+    ];
+
+    public static RequestDelegate Create(IServiceProvider node, HttpLogins logins)
+    {
+        var features = node.GetRequiredService<JmapFeatures>();
+        var server = ActivatorUtilities.CreateInstance<JmapServer>(features, logins);
+        var origins = features.GetRequiredService<JmapSettings>().AllowedOrigins;
+        var policy = new CorsPolicyBuilder([.. origins]).WithMethods("GET", "HEAD", "POST").AllowAnyHeader()
+            .WithExposedHeaders("Content-Disposition", "Content-Range", "Retry-After", "WWW-Authenticate")
+            .SetPreflightMaxAge(TimeSpan.FromHours(2));
+
+        // Credentials are not allowed: a page must supply the login itself, and cannot use one that the browser keeps.
+        var (options, log) = (Options.Create(new CorsOptions()), NullLoggerFactory.Instance);
+        var cors = new CorsMiddleware(server.InvokeAsync, new CorsService(options, log), policy.Build(), log);
+        var policies = new DefaultCorsPolicyProvider(options);
+        return http => cors.Invoke(http, policies);
+    }
+
+    /// <summary>Returns the segments after /jmap. Request.Path cannot tell "%2F" from "%252F".</summary>
+    private static string[] SplitPath(HttpContext http)
+    {
+        var target = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        var path = target.StartsWith('/') ? target.Split('?')[0] : http.Request.Path.ToUriComponent();
+
+        // There is no redirect to the session, because some clients would not repeat their login after it.
+        return path.TrimEnd('/').Split('/') is [_, not ".well-known", .. { Length: > 0 } rest]
+            ? Array.ConvertAll(rest, Uri.UnescapeDataString) : ["session"];
+    }
+
+    private async Task InvokeAsync(HttpContext http)
+    {
+        http.Features.Get<IStatusCodePagesFeature>()?.Enabled = false;
+        if (http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = settings.MaxUploadSize + DiscardedBytesMax;
+        }
+
+        http.Response.Headers.CacheControl = "no-cache, no-store, must-revalidate";
+        var path = SplitPath(http);
+        var route = Array.Find(_routes, one => one.Name == path[0]);
+        Problem? problem = null;
+        try
+        {
+            problem = route is null ? Problem.NotFound : await AnswerAsync(http, route, path[1..]);
+        }
+        catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
+        {
+            problem = Problem.Unavailable;
+        }
+        catch (BadHttpRequestException e)
+        {
+            problem = new(e.StatusCode, e.Message);
+        }
+        catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
+        {
+            http.Abort();
+        }
+
+        if (!http.Response.HasStarted)
+        {
+            problem?.Send(http.Response);
+        }
+        else if (problem is not null)
+        {
+            // The client must not take a partial download for a complete one.
+            http.Abort();
+        }
+
+        metrics.Answered(route?.Name, problem?.Status ?? http.Response.StatusCode);
+    }
+
+    private async ValueTask<Problem?> AnswerAsync(HttpContext http, JmapRoute route, string[] path)
+    {
+        var (user, refusal) = await logins.AuthenticateAsync(http);
+        if (user is null)
+        {
+            return new(refusal!.Status, refusal.Text);
+        }
+
+        if (route.Method != (http.Request.Method == "HEAD" ? "GET" : http.Request.Method))
+        {
+            http.Response.Headers.Allow = route.Method;
+            return new(StatusCodes.Status405MethodNotAllowed, $"Use {route.Method} at this URL.");
+        }
+
+        var request = new JmapRequest(http, user, access);
+        return !upgrade.IsPast07 ? Upgrading
+            : http.Request.Headers.ContentEncoding.ToString() is not ("" or "identity")
+                ? new(StatusCodes.Status415UnsupportedMediaType, "A request cannot be compressed.")
+            : route.ConcurrencyLimit is { } limit
+                ? await running.RunAsync(user.Account, limit, () => route.ServeAsync(request, path))
+            : await route.ServeAsync(request, path);
+    }
+}
