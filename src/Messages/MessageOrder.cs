@@ -38,7 +38,7 @@ internal static partial class MessageOrder
     /// Returns the message ids in angle brackets, even invalid ones, because replies repeat them unchanged. Quoting and
     /// folding are ignored (RFC 5256 §3).
     /// </summary>
-    private static IEnumerable<string> MessageIds(string raw) => CommentOrId().Matches(raw)
+    public static IEnumerable<string> MessageIds(string raw) => CommentOrId().Matches(raw)
         .Where(static match => match.Value[0] == '<')
         .Select(static match => string.Concat(AddressToken.Split(match.Value[1..^1])
             .Where(static token => token.Kind != AddressTokenKind.Comment).Select(static token => token.Text)))

@@ -54,6 +54,11 @@ internal static class ContentFeatures
         },
         TextIndex,
         new(
+            "JMAP index",
+            OfUser("email_index", "mailbox").Transient(Rebuilt),
+            OfUser("email_row", "uid").Transient(Rebuilt),
+            OfUser("thread_link", "thread").Transient(Rebuilt)),
+        new(
             "IMAP metadata",
             OfUser("annotation", "folder").Copied(
                 Authority.Tenant, Text("name", Annotation.NameLengthMax).Key(), Text("folder", 4000).Key(),

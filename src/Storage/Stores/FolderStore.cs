@@ -13,9 +13,11 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 {
-    private const string Message =
-        "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, "
-        + "more_keywords FROM message ";
+    /// <summary>The columns that <see cref="Read"/> reads.</summary>
+    internal const string MessageColumns =
+        "number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, more_keywords";
+
+    private const string Message = $"SELECT {MessageColumns} FROM message ";
 
     /// <summary>Lists the messages above the UID $3, without those of an unfinished COPY.</summary>
     internal const string ListMessages =
@@ -72,22 +74,9 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         MailboxId mailbox, bool withCounts, CancellationToken cancellationToken) =>
         engine.ReadByIndexAsync(async session =>
         {
-            var summary = new SqlLookup<MailboxFolders>(
-                Summary,
-                static row => new([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
-                {
-                    HasShares = !row.IsNull(1),
-                    HasGrants = !row.IsNull(2),
-                },
-                mailbox.Value) { Columns = "nnn" };
-            var folders = new SqlLookup<FolderRow>(
-                Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value) { Columns = FolderTypes };
-            var subscribed = new SqlLookup<string>(
-                "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
-                mailbox.Value) { Columns = "t" };
-            await session.LookUpAsync(new CombinedLookup(summary, folders, subscribed)).ConfigureAwait(false);
-            return summary.Rows is [var found]
-                ? found with { Folders = folders.Rows, Subscribed = subscribed.Rows } : null;
+            var listing = new Listing(mailbox, withCounts);
+            await session.LookUpAsync(new CombinedLookup(listing.Parts)).ConfigureAwait(false);
+            return listing.Build();
         },
         cancellationToken);
 
@@ -230,7 +219,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     }
 
     /// <summary>Run it after the messages' lookup. A keyword gets its name before any message uses it.</summary>
-    private static SqlLookup<string> KeywordsOf(MailboxId mailbox) =>
+    internal static SqlLookup<string> KeywordsOf(MailboxId mailbox) =>
         new(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value) { Columns = "t" };
 
     internal static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
@@ -251,6 +240,31 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     {
         MoreKeywords = row.IsNull(10) ? null : row.Text(10),
     };
+
+    /// <summary>The parts of a <see cref="CombinedLookup"/> that list all folders of a mailbox.</summary>
+    internal sealed class Listing(MailboxId mailbox, bool withCounts)
+    {
+        private readonly SqlLookup<MailboxFolders> _summary = new(
+            Summary,
+            static row => new([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
+            {
+                HasShares = !row.IsNull(1),
+                HasGrants = !row.IsNull(2),
+            },
+            mailbox.Value) { Columns = "nnn" };
+
+        private readonly SqlLookup<FolderRow> _folders = new(
+            Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value) { Columns = FolderTypes };
+
+        private readonly SqlLookup<string> _subscribed = new(
+            "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
+            mailbox.Value) { Columns = "t" };
+
+        public SqlLookup[] Parts => [_summary, _folders, _subscribed];
+
+        public MailboxFolders? Build() =>
+            _summary.Rows is [var found] ? found with { Folders = _folders.Rows, Subscribed = _subscribed.Rows } : null;
+    }
 
     private readonly record struct Head(UidValidity Validity, Uid Next, ModSeq Highest, long Floor)
     {

@@ -6,6 +6,7 @@ internal static class LaterMigrations
     public const string Undo =
         UndoLanguage +
         UndoParties +
+        UndoEmailIndex +
         UndoHostLocks +
         UndoPlans +
         UndoUploads +
@@ -36,6 +37,8 @@ internal static class LaterMigrations
         UndoSendingPolicy + UndoIncomingPolicy + UndoSieve + UndoTextIndex + UndoObjects + UndoScheduling
         + UndoCalendars + UndoDirectories + UndoDkimRotation + UndoCertificates + UndoRenames + UndoSecondFactor
         + UndoWebSessions + UndoAccess + UndoSecrets + UndoCounters;
+
+    private const string UndoEmailIndex = "DROP TABLE email_index; DROP TABLE email_row; DROP TABLE thread_link; ";
 
     /// <summary>Triggers are dropped differently on each engine. Run this before <see cref="Undo"/>.</summary>
     public const string UndoSqliteTriggers =

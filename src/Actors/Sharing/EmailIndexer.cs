@@ -1,0 +1,89 @@
+using System.Security.Cryptography;
+using MailCluster.Actors.Runtime;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Actors.Sharing;
+
+/// <summary>
+/// Brings the JMAP index of a mailbox up to date when a request needs it, in short transactions (decision 89). Any
+/// node may do that. If two write the same step, one of them fails and reads again.
+/// </summary>
+/// <param name="protocol">The switch that the owner of a shared account must have on.</param>
+internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys, UserSwitches protocol)
+{
+    private readonly KeyedSlots<MailboxId> _turns = new(1);
+
+    public IEmailIndexStore Store => store;
+
+    public UserSwitches Protocol => protocol;
+
+    /// <summary>Changes can be calculated across about this many moves and removals of a mailbox.</summary>
+    public int GoneRowsMax { get; init; } = 20_000;
+
+    /// <summary>Returns a later snapshot that is fully indexed, or null if the mailbox is gone.</summary>
+    /// <param name="stop">The finished steps are kept, so the next request continues.</param>
+    public Task<AccountSnapshot?> UpdateAsync(
+        SaslIdentity reader, MailboxId owner, AccountHead head, CancellationToken stop) =>
+        _turns.RunAsync(owner, () => RunStepsAsync(reader, owner, head, stop), stop);
+
+    /// <summary>Thread ids are random, because a counter would reveal the mail in folders that are not shared.</summary>
+    private static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) | 1;
+
+    private async Task<AccountSnapshot?> RunStepsAsync(
+        SaslIdentity reader, MailboxId owner, AccountHead head, CancellationToken stop)
+    {
+        var mayRescan = true;
+        while (true)
+        {
+            stop.ThrowIfCancellationRequested();
+            var index = head.Index.Version == 0 ? head.Index.Rescan(head) with { Seed = NewId() }
+                : head.TombstoneFloor > head.Index.ModSeq ? head.Index.Rescan(head) : head.Index;
+            var (account, delta) = await store.ReadDeltaAsync(reader.Account, owner, head with { Index = index });
+            if (account is null || account.Head.IsIndexed(withFlags: true))
+            {
+                return account;
+            }
+
+            head = account.Head;
+            if (head.Index.Version != index.Version || head.TombstoneFloor > index.ModSeq)
+            {
+                continue;
+            }
+
+            var step = new IndexStep(head, index, delta);
+            await ThreadAsync(reader.Tenant, owner, step);
+            index = step.Apply(mayRescan);
+            if (!await store.WriteAsync(owner, index, step))
+            {
+                continue;
+            }
+
+            // During a move, only the row that is gone may know an Email's thread, so pruning waits for the end.
+            while (index.IsComplete && index.GoneRows > GoneRowsMax && await store.PruneAsync(owner, index) is { } less)
+            {
+                index = less;
+            }
+
+            (head, mayRescan) = (head with { Index = index }, mayRescan && index.LastNumber > 0);
+            if (index.IsComplete)
+            {
+                return account with { Head = head };
+            }
+        }
+    }
+
+    private async Task ThreadAsync(TenantId tenant, MailboxId owner, IndexStep step)
+    {
+        step.Know(step.Bodies.Any() ? await store.ListRelatedAsync(owner, step.Bodies) : []);
+        if (step.Unthreaded.ToArray() is [_, ..] messages)
+        {
+            var keys = await threadKeys.ReadAsync(tenant, messages);
+            var (links, rows) = await store.FindLinksAsync(owner, [.. keys.SelectMany(static one => one).Distinct()]);
+            step.Know(rows);
+            step.Thread(keys, links, NewId);
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Actors.Sharing;
+
+/// <summary>A mailbox and a reader's grants on it, from one snapshot, so that a rename cannot lend rights.</summary>
+internal sealed record AccountSnapshot(
+    AccountHead Head, ImmutableArray<ReceivedShare> Shares, ImmutableArray<FolderId> Unsubscribed);
+
+/// <summary>Selects the Emails or threads that have changed, in the order of their ids.</summary>
+/// <param name="After">The last id of the previous page, or 0.</param>
+internal readonly record struct ChangePage(bool OfThreads, long Since, long After, int Limit);
+
+/// <summary>Selects the rows that are not gone, by arrival and then by body.</summary>
+/// <param name="Folder">Null for all folders.</param>
+/// <param name="After">The last row of the previous page.</param>
+internal readonly record struct ArrivalPage(FolderId? Folder, bool IsAscending, IndexedRow? After, int Limit);
+
+/// <summary>Stores the JMAP indexes of mailboxes. It checks no rights. Each read is one round trip.</summary>
+/// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
+internal interface IEmailIndexStore
+{
+    /// <summary>Returns null if the mailbox does not exist.</summary>
+    ValueTask<AccountSnapshot?> ReadAsync(AccountId reader, MailboxId owner);
+
+    /// <summary>Reads the account again, together with what the index of that head has not seen.</summary>
+    ValueTask<(AccountSnapshot? Account, IndexDelta Delta)> ReadDeltaAsync(
+        AccountId reader, MailboxId owner, AccountHead head);
+
+    /// <summary>Returns all rows of the threads that have one of the bodies.</summary>
+    ValueTask<ImmutableArray<IndexedRow>> ListRelatedAsync(MailboxId owner, IEnumerable<BodyId> bodies);
+
+    /// <summary>Returns the thread of each known key, and all rows of those threads.</summary>
+    ValueTask<(Dictionary<long, long> Links, ImmutableArray<IndexedRow> Rows)> FindLinksAsync(
+        MailboxId owner, long[] keys);
+
+    /// <summary>Writes nothing, and returns false, unless the stored index has the previous version.</summary>
+    Task<bool> WriteAsync(MailboxId owner, EmailIndex index, IndexStep step);
+
+    /// <summary>Deletes some of the oldest rows that are gone. Returns null if the index has another version.</summary>
+    Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index);
+
+    /// <summary>Returns the current messages of indexed bodies or of threads, except those with \Deleted.</summary>
+    ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(MailboxId owner, long[] ids, bool areThreads);
+
+    /// <param name="folders">Only the rows in these folders count. Null for all.</param>
+    ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page);
+
+    /// <summary>Returns all rows of the page's Emails or threads, including those that are gone.</summary>
+    ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ChangePage page);
+}
+
+internal interface IThreadKeys
+{
+    /// <summary>Reads the hashes by which messages are threaded. A deleted message has none.</summary>
+    ValueTask<ILookup<BodyId, long>> ReadAsync(TenantId tenant, FolderMessage[] messages);
+}

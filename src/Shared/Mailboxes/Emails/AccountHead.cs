@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Sharing;
+
+namespace MailCluster.Shared.Mailboxes.Emails;
+
+/// <summary>A folder as a JMAP Mailbox (RFC 8621 §2).</summary>
+/// <param name="Name">The path below the parent. It has several levels if a folder between is not listed.</param>
+/// <param name="Parent">The nearest ancestor that exists and is listed.</param>
+internal sealed record AccountFolder(
+    FolderRow Row, string Name, FolderId? Parent, string? Role, long SortOrder, bool IsSubscribed)
+{
+    /// <summary>The IMAP metadata entry that holds <see cref="SortOrder"/> in decimal digits.</summary>
+    public const string SortOrderEntry = "/shared/vendor/mailcluster/sort-order";
+
+    public FolderId Id => Row.Id;
+
+    public AccessRights Rights => Row.Rights;
+
+    public bool MayRead => Rights.Has(AccessRights.Reader);
+
+    /// <summary>An FNV-1a hash of the properties. Changes of folders have no MODSEQ, so the index compares it.</summary>
+    public long Fingerprint()
+    {
+        var hash = 0xcbf29ce484222325;
+        foreach (var letter in $"{Parent?.Value} {Role} {SortOrder} {IsSubscribed} {Row.Name}")
+        {
+            hash = unchecked((hash ^ letter) * 0x100000001b3);
+        }
+
+        return unchecked((long)hash);
+    }
+}
+
+/// <summary>The folders and counters of a mailbox and the summary of its index, from one snapshot.</summary>
+/// <param name="History">The id of the store's history, which a restore replaces.</param>
+/// <param name="ModSeq">The highest MODSEQ of the whole mailbox.</param>
+/// <param name="TombstoneFloor">Removals up to this MODSEQ may have no tombstone.</param>
+internal sealed record AccountHead(
+    string History, long ModSeq, long TombstoneFloor, MailboxFolders Folders,
+    IReadOnlyDictionary<string, long> SortOrders, EmailIndex Index)
+{
+    /// <summary>The folders as their owner sees them.</summary>
+    public ImmutableArray<AccountFolder> Tree => !field.IsDefault ? field : field = Arrange(Folders.Folders);
+
+    /// <summary>Makes a tree of some of the folders. Only the oldest folder with a special use gets the role.</summary>
+    public ImmutableArray<AccountFolder> Arrange(ImmutableArray<FolderRow> listed)
+    {
+        var ids = listed.ToDictionary(static row => row.Name, static row => row.Id);
+        var (subscribed, roles) = (Folders.Subscribed.ToHashSet(), new HashSet<string?>());
+        return ImmutableArray.CreateRange(listed, row =>
+        {
+            var end = row.Name.LastIndexOf(FolderName.Separator);
+            while (end > 0 && !ids.ContainsKey(row.Name[..end]))
+            {
+                end = row.Name.LastIndexOf(FolderName.Separator, end - 1);
+            }
+
+            var role = row.Id == FolderId.Inbox ? "inbox" : row.SpecialUse?[1..].ToLowerInvariant();
+            return new AccountFolder(
+                row, row.Name[(end + 1)..], end > 0 ? ids[row.Name[..end]] : null, roles.Add(role) ? role : null,
+                SortOrders.GetValueOrDefault(row.Name), subscribed.Contains(row.Name));
+        });
+    }
+
+    /// <param name="withFlags">If false, it is enough that the index has the same folders and messages.</param>
+    public bool IsIndexed(bool withFlags)
+    {
+        var known = Index.Folders.RemoveAll(static folder => folder.Gone > 0);
+        var isSame = Index.ModSeq == ModSeq;
+        return Index.IsComplete && (isSame || (!withFlags && TombstoneFloor <= Index.ModSeq))
+            && known.Length == Tree.Length && known.Zip(Tree, Matches).All(static matches => matches);
+
+        bool Matches(IndexedFolder indexed, AccountFolder folder) =>
+            indexed.Id == folder.Id && indexed.Fingerprint == folder.Fingerprint()
+            && indexed.UidNext == folder.Row.UidNext
+            && (isSame || (indexed.Deleted == folder.Row.Counts!.Deleted && indexed.HasRowsOf(folder.Row)));
+    }
+}

@@ -1,0 +1,48 @@
+-- The JMAP index (decision 89). Only JMAP requests write it, so a mailbox that never uses JMAP has no rows here.
+-- "folders" holds the counts and the history of each folder (IndexedFolder).
+CREATE TABLE email_index (
+    mailbox INTEGER PRIMARY KEY,
+    version INTEGER NOT NULL,
+    seed INTEGER NOT NULL,
+    modseq INTEGER NOT NULL,
+    last_number INTEGER NOT NULL,
+    is_complete INTEGER NOT NULL,
+    gone_rows INTEGER NOT NULL,
+    folders BLOB NOT NULL
+) STRICT;
+
+-- A message was visible from the MODSEQ "created" until "gone", which is 0 while it still is.
+CREATE TABLE email_row (
+    mailbox INTEGER NOT NULL,
+    uid INTEGER NOT NULL,
+    folder INTEGER NOT NULL,
+    number INTEGER NOT NULL,
+    created INTEGER NOT NULL,
+    body INTEGER NOT NULL,
+    thread INTEGER NOT NULL,
+    received INTEGER NOT NULL,
+    flags INTEGER NOT NULL,
+    changed INTEGER NOT NULL,
+    gone INTEGER NOT NULL,
+    PRIMARY KEY (mailbox, uid, folder, number, created)
+) STRICT;
+
+CREATE INDEX email_row_body ON email_row (body);
+CREATE INDEX email_row_thread ON email_row (thread);
+CREATE INDEX email_row_gone ON email_row (mailbox, gone) WHERE gone > 0;
+
+-- The last condition of each of these indexes is always true. It keeps other queries from using the index.
+CREATE INDEX email_row_number ON email_row (mailbox, number) WHERE gone = 0 AND body > 0;
+CREATE INDEX email_row_folder ON email_row (mailbox, folder, received, body) WHERE gone = 0 AND number > 0;
+CREATE INDEX email_row_received ON email_row (mailbox, received, body) WHERE gone = 0 AND created > 0;
+CREATE INDEX email_row_changed ON email_row (mailbox, changed) WHERE flags >= 0;
+
+-- "hash" stands for a Message-ID together with a base subject.
+CREATE TABLE thread_link (
+    hash INTEGER NOT NULL,
+    mailbox INTEGER NOT NULL,
+    thread INTEGER NOT NULL,
+    PRIMARY KEY (hash, mailbox)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX thread_link_thread ON thread_link (mailbox, thread);

@@ -1,0 +1,64 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using MailCluster.Actors.Sharing;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Storage.History;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <summary>The parts of a <see cref="CombinedLookup"/> that read an <see cref="AccountSnapshot"/>.</summary>
+internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
+{
+    private const string Counters =
+        $"SELECT ({StoreHistory.CurrentQuery}), m.modseq, m.tombstone_floor, i.version, i.seed, i.modseq, "
+        + "i.last_number, i.is_complete, i.gone_rows, i.folders FROM mailbox m JOIN account a ON a.id = m.id "
+        + "LEFT JOIN email_index i ON i.mailbox = m.id WHERE m.id = $1 AND a.removed IS NULL";
+
+    private readonly FolderStore.Listing _folders = new(owner, withCounts: true);
+
+    private readonly SqlLookup<(string History, long ModSeq, long Floor, EmailIndex Index)> _counters = new(
+        Counters, static row => (row.Text(0), row.Number(1), row.Number(2), ReadIndex(row)), owner.Value)
+    {
+        Columns = "tnnnnnnnnb",
+    };
+
+    private readonly SqlLookup<(string, long)> _sortOrders = new(
+        $"SELECT folder, value FROM annotation WHERE mailbox = $1 AND name = '{AccountFolder.SortOrderEntry}'",
+        static row => (row.Text(0), ReadSortOrder(row.Octets(1))), owner.Value) { Columns = "tb" };
+
+    private readonly SqlLookup<ReceivedShare> _shares = new(
+        ShareStore.Received + "AND s.mailbox = $2 AND s.kind <= 2", ShareStore.ReadReceived, reader.Value, owner.Value)
+    {
+        Columns = "ntnntn",
+    };
+
+    private readonly SqlLookup<FolderId> _unsubscribed = new(
+        "SELECT folder FROM unsubscribed_share WHERE account = $1 AND mailbox = $2",
+        static row => new((int)row.Number(0)), reader.Value, owner.Value) { Columns = "n" };
+
+    public SqlLookup[] Parts => reader.Mailbox == owner
+        ? [.. _folders.Parts, _counters, _sortOrders]
+        : [.. _folders.Parts, _counters, _sortOrders, _shares, _unsubscribed];
+
+    /// <summary>Returns null if the mailbox does not exist.</summary>
+    public AccountSnapshot? Build()
+    {
+        if (_folders.Build() is not { } folders || _counters.Rows is not [var (history, modSeq, floor, index)])
+        {
+            return null;
+        }
+
+        var highest = folders.Folders.Select(static row => row.HighestModSeq.Value).Append(modSeq).Append(floor).Max();
+        return new(
+            new(history, highest, floor, folders, _sortOrders.Rows.ToDictionary(), index), _shares.Rows,
+            _unsubscribed.Rows);
+    }
+
+    private static int ReadSortOrder(byte[] digits) =>
+        int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var order) ? order : 0;
+
+    private static EmailIndex ReadIndex(ISqlRow row) => row.IsNull(3) ? EmailIndex.None : new(
+        row.Number(3), row.Number(4), row.Number(5), row.Number(6), row.Number(7) != 0, row.Number(8),
+        [.. MemoryMarshal.Cast<byte, IndexedFolder>(row.Octets(9).AsSpan())]);
+}

@@ -1,0 +1,220 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using MailCluster.Actors.Sharing;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Emails;
+
+namespace MailCluster.Storage.Stores.Sharing;
+
+/// <remarks>
+/// Most mailboxes are small, so a planner would gladly read all rows of one. Each query is therefore left with few
+/// choices: "mailbox + 0" rules out the indexes that begin with the mailbox, and a condition that is always true, such
+/// as "number > 0", admits one partial index.
+/// </remarks>
+internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
+{
+    private const string Columns =
+        "r.number, r.folder, r.uid, r.body, r.thread, r.received, r.flags, r.created, r.changed, r.gone";
+
+    private const string Rows = $"SELECT {Columns} FROM email_row r WHERE ";
+    private const string Messages = $"SELECT {FolderStore.MessageColumns}, folder FROM message WHERE mailbox = $1 ";
+    private const string Key = "mailbox, uid, folder, number, created";
+    private const string Links = "FROM thread_link WHERE hash = ANY ($2) AND mailbox + 0 = $1";
+    private const string InFolders = "($2 = 1 OR folder + 0 = ANY ($3))";
+
+    private const string Tombstones =
+        $"SELECT {Columns}, t.modseq FROM (SELECT * FROM tombstone WHERE mailbox = $1 AND modseq > $2 "
+        + "ORDER BY modseq LIMIT $3) t LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid "
+        + "AND r.folder = t.folder AND r.gone = 0";
+
+    /// <summary>8 is \Deleted. The messages of an unfinished COPY are left out too.</summary>
+    private const string Emails =
+        $"SELECT {FolderStore.MessageColumns}, folder, (SELECT thread FROM email_row r WHERE r.body = m.body "
+        + "AND r.mailbox + 0 = $1 LIMIT 1) FROM message m WHERE mailbox + 0 = $1 AND flags & 8 = 0 "
+        + "AND (NOT EXISTS (SELECT 1 FROM unfinished_copy WHERE mailbox = $1) OR uid < "
+        + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = m.folder)) ";
+
+    private const string EmailsOfThreads =
+        Emails + "AND body IN (SELECT body + 0 FROM email_row WHERE thread = ANY ($2) AND mailbox + 0 = $1)";
+
+    /// <summary>A removed user gets no index, because the erasure may already have passed these tables.</summary>
+    private const string InsertIndex =
+        "INSERT INTO email_index (mailbox, version, seed, modseq, last_number, is_complete, gone_rows, folders) SELECT "
+        + "id, $2, $3, $4, $5, $6, $7, $8 FROM account WHERE id = $1 AND removed IS NULL ON CONFLICT DO NOTHING";
+
+    private const string UpdateIndex =
+        "UPDATE email_index SET version = $2, modseq = $4, last_number = $5, is_complete = $6, gone_rows = $7, "
+        + "folders = $8 WHERE mailbox = $1 AND version = $2 - 1 AND seed = $3";
+
+    private const string PruneRows =
+        $"DELETE FROM email_row WHERE ({Key}) IN (SELECT {Key} FROM email_row WHERE mailbox = $1 AND gone > 0 "
+        + "ORDER BY gone LIMIT $2) RETURNING folder, gone, thread";
+
+    private const string PruneLinks =
+        "DELETE FROM thread_link WHERE mailbox = $1 AND thread = ANY ($2) "
+        + "AND NOT EXISTS (SELECT 1 FROM email_row r WHERE r.thread = thread_link.thread AND r.mailbox + 0 = $1)";
+
+    public async ValueTask<AccountSnapshot?> ReadAsync(AccountId reader, MailboxId owner)
+    {
+        var account = new AccountHeadLookup(reader, owner);
+        await RunAsync(new CombinedLookup(account.Parts)).ConfigureAwait(false);
+        return account.Build();
+    }
+
+    public async ValueTask<(AccountSnapshot? Account, IndexDelta Delta)> ReadDeltaAsync(
+        AccountId reader, MailboxId owner, AccountHead head)
+    {
+        object[] byNumber = [owner.Value, head.Index.LastNumber, IndexDelta.RowsMax];
+        object[] byModSeq = [owner.Value, head.Index.ModSeq, IndexDelta.RowsMax];
+        var deleted = head.Index.Folders.Where(static folder => folder.Rows > 0).Select(static folder => folder.Id)
+            .Except(head.Folders.Folders.Select(static folder => folder.Id)).FirstOrDefault();
+        var account = new AccountHeadLookup(reader, owner);
+        var next = MessagesOf(Messages + "AND number > $2 ORDER BY number LIMIT $3", byNumber);
+        var flagged = MessagesOf(Messages + "AND changed > $2 ORDER BY changed LIMIT $3", byModSeq);
+        var indexed = RowsOf(
+            Rows + "mailbox = $1 AND number > $2 AND gone = 0 AND body > 0 ORDER BY number LIMIT $3", byNumber);
+        var orphans = RowsOf(
+            Rows + "mailbox = $1 AND folder = $2 AND gone = 0 AND number > 0 ORDER BY received LIMIT $3", owner.Value,
+            (long)deleted.Value, deleted == default ? 0 : IndexDelta.RowsMax);
+        var removed = new SqlLookup<(long, IndexedRow?)>(
+            Tombstones, static row => (row.Number(10), row.IsNull(0) ? null : ReadRow(row)), byModSeq)
+        {
+            Columns = "nnnnnnnnnnn",
+        };
+        await RunAsync(new CombinedLookup([.. account.Parts, next, flagged, indexed, orphans, removed]))
+            .ConfigureAwait(false);
+        return (account.Build(), new(next.Rows, indexed.Rows, flagged.Rows, removed.Rows, orphans.Rows));
+    }
+
+    public ValueTask<ImmutableArray<IndexedRow>> ListRelatedAsync(MailboxId owner, IEnumerable<BodyId> bodies) =>
+        ListRowsAsync(
+            Rows + "mailbox + 0 = $1 AND thread IN "
+            + "(SELECT thread + 0 FROM email_row WHERE body = ANY ($2) AND mailbox + 0 = $1)",
+            owner.Value, bodies.Select(static body => body.Value).ToArray());
+
+    public async ValueTask<(Dictionary<long, long> Links, ImmutableArray<IndexedRow> Rows)> FindLinksAsync(
+        MailboxId owner, long[] keys)
+    {
+        var links = new SqlLookup<(long, long)>(
+            $"SELECT hash, thread {Links}", static row => (row.Number(0), row.Number(1)), owner.Value, keys);
+        var rows = RowsOf($"{Rows}mailbox + 0 = $1 AND thread IN (SELECT thread + 0 {Links})", owner.Value, keys);
+        await RunAsync(links, rows).ConfigureAwait(false);
+        return (links.Rows.ToDictionary(), rows.Rows);
+    }
+
+    public Task<bool> WriteAsync(MailboxId owner, EmailIndex index, IndexStep step) => engine.WriteAsync(
+        async session =>
+        {
+            if (!await SaveAsync(session, owner, index).ConfigureAwait(false))
+            {
+                return false;
+            }
+
+            await session.InsertAsync(
+                "email_row",
+                [
+                    Of("mailbox", _ => owner.Value), Of("number", static row => row.Number),
+                    Of("folder", static row => row.Folder.Value), Of("uid", static row => row.Uid.Value),
+                    Of("body", static row => row.Body.Value), Of("thread", static row => row.Thread),
+                    Of("received", static row => row.Received), Of("flags", static row => (long)row.Flags),
+                    Of("created", static row => row.Created), Of("changed", static row => row.Changed),
+                    Of("gone", static row => row.Gone),
+                ],
+                $"ON CONFLICT ({Key}) DO UPDATE SET flags = excluded.flags, changed = excluded.changed, "
+                + "gone = excluded.gone").ConfigureAwait(false);
+            await session.InsertAsync(
+                "thread_link",
+                [
+                    new("hash", step.Links.Keys.ToArray()), new("thread", step.Links.Values.ToArray()),
+                    new("mailbox", Enumerable.Repeat(owner.Value, step.Links.Count).ToArray()),
+                ],
+                "ON CONFLICT (hash, mailbox) DO UPDATE SET thread = excluded.thread").ConfigureAwait(false);
+            return true;
+
+            SqlColumn Of(string name, Func<IndexedRow, long> value) => new(name, step.Rows.Select(value).ToArray());
+        },
+        CancellationToken.None);
+
+    public Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index) => engine.WriteAsync<EmailIndex?>(
+        async session =>
+        {
+            if (await session.NumberAsync("SELECT version FROM email_index WHERE mailbox = $1 FOR UPDATE", owner.Value)
+                .ConfigureAwait(false) != index.Version)
+            {
+                return null;
+            }
+
+            var rows = await session.ListAsync(
+                PruneRows, static row => (Folder: row.Number(0), Gone: row.Number(1), Thread: row.Number(2)),
+                owner.Value, IndexDelta.RowsMax).ConfigureAwait(false);
+            _ = await session.RunAsync(PruneLinks, owner.Value, rows.Select(static row => row.Thread).ToArray())
+                .ConfigureAwait(false);
+            var floors = rows.ToLookup(static row => row.Folder, static row => row.Gone);
+            var pruned = index with
+            {
+                Version = index.Version + 1,
+                GoneRows = rows.Length < IndexDelta.RowsMax ? 0 : index.GoneRows - rows.Length,
+                Folders = ImmutableArray.CreateRange(
+                    index.Folders, one => one with { Floor = floors[one.Id.Value].Append(one.Floor).Max() }),
+            };
+            return await SaveAsync(session, owner, pruned).ConfigureAwait(false) ? pruned : null;
+        },
+        CancellationToken.None);
+
+    public async ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(
+        MailboxId owner, long[] ids, bool areThreads)
+    {
+        var keywords = FolderStore.KeywordsOf(owner);
+        var messages = new SqlLookup<(long Thread, EmailRow Row)>(
+            areThreads ? EmailsOfThreads : Emails + "AND body = ANY ($2)",
+            static row => (row.NumberOrNull(12) ?? 0, ReadMessage(row)), owner.Value, ids);
+        await RunAsync(messages, keywords).ConfigureAwait(false);
+        return messages.Rows.Where(static found => found.Thread != 0).Select(found =>
+            (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
+    }
+
+    public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page)
+    {
+        var (beyond, order, start) = page.IsAscending ? (">", "ASC", long.MinValue) : ("<", "DESC", long.MaxValue);
+        var source = page.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
+        return ListRowsAsync(
+            $"{Rows}mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6) "
+            + $"ORDER BY received {order}, body {order} LIMIT $7",
+            owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Folder?.Value ?? 0),
+            page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit);
+    }
+
+    public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ChangePage page)
+    {
+        var (id, counted) = page.OfThreads ? ("thread", "AND (created > $4 OR gone + 0 > $4)") : ("body", "");
+        return ListRowsAsync(
+            $"{Rows}mailbox + 0 = $1 AND {InFolders} AND {id} IN (SELECT DISTINCT {id} + 0 FROM email_row "
+            + $"WHERE mailbox = $1 AND changed > $4 AND flags >= 0 {counted} AND {InFolders} AND {id} + 0 > $5 "
+            + "ORDER BY 1 LIMIT $6)",
+            owner.Value, folders is null ? 1 : 0, folders ?? [], page.Since, page.After, page.Limit);
+    }
+
+    private static async ValueTask<bool> SaveAsync(ISqlSession session, MailboxId owner, EmailIndex index) =>
+        await session.RunAsync(
+            index.Version == 1 ? InsertIndex : UpdateIndex, owner.Value, index.Version, index.Seed, index.ModSeq,
+            index.LastNumber, index.IsComplete ? 1 : 0, index.GoneRows,
+            MemoryMarshal.AsBytes(index.Folders.AsSpan()).ToArray()).ConfigureAwait(false) == 1;
+
+    private static SqlLookup<EmailRow> MessagesOf(string sql, object[] values) =>
+        new(sql, ReadMessage, values) { Columns = "nnnnnnnnnntn" };
+
+    private static SqlLookup<IndexedRow> RowsOf(string sql, params object[] values) =>
+        new(sql, ReadRow, values) { Columns = "nnnnnnnnnn" };
+
+    private static EmailRow ReadMessage(ISqlRow row) => new(new((int)row.Number(11)), FolderStore.Read(row), []);
+
+    private static IndexedRow ReadRow(ISqlRow row) => new(
+        row.Number(0), new((int)row.Number(1)), new((uint)row.Number(2)), new(row.Number(3)), row.Number(4),
+        row.Number(5), (MessageAttributes)row.Number(6), row.Number(7), row.Number(8), row.Number(9));
+
+    private ValueTask<ImmutableArray<IndexedRow>> ListRowsAsync(string sql, params object[] values) =>
+        engine.ReadByIndexAsync(session => session.LookUpAsync(sql, ReadRow, values), CancellationToken.None);
+
+    private Task RunAsync(params SqlLookup[] lookups) => engine.LookUpAsync(lookups, CancellationToken.None);
+}
