@@ -1,9 +1,13 @@
 using System.Runtime.CompilerServices;
+using MailCluster.Actors.Sharing;
 using MailCluster.Admin.Web;
+using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Jmap;
+using MailCluster.Jmap.Threads;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Frontend;
 
@@ -32,6 +36,9 @@ internal static class JmapComposition
             MaxUploadSize = options.Jmap.MaxUploadSize,
         };
         services.AddSingleton(node => new JmapFeatures(node, settings));
+        services.AddSingleton(static node => node.GetRequiredService<ImapDependencies>().Search);
+        services.AddSingleton<IEmailIndexStore, EmailIndexStore>().AddSingleton<IThreadKeys, ThreadKeys>();
+        services.AddSingleton<EmailIndexer>();
         services.AddSingleton(new WebArea(
             "jmap", static context => Array.Exists(Roots, context.Request.Path.StartsWithSegments), Build));
     }

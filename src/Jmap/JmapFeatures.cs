@@ -11,6 +11,9 @@ internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings)
     private static readonly Type[] Types =
     [
         typeof(CoreFeature),
+        typeof(Mailboxes.MailboxFeature),
+        typeof(Threads.ThreadFeature),
+        typeof(Queries.QueryFeature),
     ];
 
     private readonly Dictionary<Type, object> _instances = new() { [typeof(JmapSettings)] = settings };

@@ -16,7 +16,7 @@ namespace MailCluster.Jmap;
 /// <summary>Serves JMAP: authenticates each request, and passes it to its route.</summary>
 internal sealed class JmapServer(
     HttpLogins logins, JmapFeatures features, SessionResource session, ApiResource api, RequestCounts running,
-    JmapSettings settings, AccessDependencies access, ClusterUpgrade upgrade, JmapMetrics metrics)
+    JmapSettings settings, AccessDependencies access, EmailIndexer indexer, ClusterUpgrade upgrade, JmapMetrics metrics)
 {
     /// <summary>Kestrel discards this much of a body beyond the limits, so that the client can read the error.</summary>
     private const long DiscardedBytesMax = 256 << 20;
@@ -116,7 +116,7 @@ internal sealed class JmapServer(
             return new(StatusCodes.Status405MethodNotAllowed, $"Use {route.Method} at this URL.");
         }
 
-        var request = new JmapRequest(http, user, access);
+        var request = new JmapRequest(http, user, access, indexer);
         return !upgrade.IsPast07 ? Upgrading
             : http.Request.Headers.ContentEncoding.ToString() is not ("" or "identity")
                 ? new(StatusCodes.Status415UnsupportedMediaType, "A request cannot be compressed.")

@@ -30,26 +30,34 @@ internal sealed class SearchAnswers(
         }
     }
 
-    private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
+    /// <summary>Finds messages, and reads their sort keys.</summary>
+    /// <exception cref="TimeoutException">The deadline has passed.</exception>
+    public async ValueTask<(SortTable Table, ImmutableArray<int> Found)> FillAsync(
+        SearchKey.And keys, FolderView view, ImmutableArray<SortKey> order)
     {
-        var view = sort.View;
-        var table = new SortTable(view, sort.Order, field => messages.Sorted.Find(mailbox, view.Folder, field));
+        var table = new SortTable(view, order, field => messages.Sorted.Find(mailbox, view.Folder, field));
         try
         {
-            var found = await FindAsync(sort.Keys, view, table.Add).ConfigureAwait(false);
+            var found = await FindAsync(keys, view, table.Add).ConfigureAwait(false);
             int[] unknown = [.. found.Where(index => !table.IsComplete(index))];
             var rest = unknown.Length == view.Count ? view : new(
                 view.Folder, view.UidValidity, view.UidNext, view.HighestModSeq, view.Keywords,
                 Array.ConvertAll(unknown, index => view[index]));
             _ = await FindAsync(new([]), rest, (at, text) => table.Add(unknown[at], text), SearchDepth.Header)
                 .ConfigureAwait(false);
-            return new(table.Sort(found));
+            return (table, found);
         }
         finally
         {
             // After a timeout, the next SORT continues with the keys that this one has read.
             Array.ForEach(table.Columns, column => messages.Sorted.Keep(mailbox, view.Folder, column));
         }
+    }
+
+    private async ValueTask<Found> SortAsync(ImapEffect.Sort sort)
+    {
+        var (table, found) = await FillAsync(sort.Keys, sort.View, sort.Order).ConfigureAwait(false);
+        return new(table.Sort(found));
     }
 
     private async ValueTask<Threads> ThreadAsync(ImapEffect.Thread thread)
@@ -61,7 +69,8 @@ internal sealed class SearchAnswers(
             : thread.ByReferences ? Conversations.ByReferences(found) : Conversations.BySubject(found));
     }
 
-    private async ValueTask<ImmutableArray<T>> FindAsync<T>(
+    /// <exception cref="TimeoutException">The deadline has passed.</exception>
+    public async ValueTask<ImmutableArray<T>> FindAsync<T>(
         SearchKey.And keys, FolderView view, Func<int, SearchedMessage?, T> make, SearchDepth min = SearchDepth.View)
     {
         // Cached header fields are faster to search without the full-text index.

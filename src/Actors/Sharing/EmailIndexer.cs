@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
-using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Sasl;
 
@@ -11,14 +10,11 @@ namespace MailCluster.Actors.Sharing;
 /// Brings the JMAP index of a mailbox up to date when a request needs it, in short transactions (decision 89). Any
 /// node may do that. If two write the same step, one of them fails and reads again.
 /// </summary>
-/// <param name="protocol">The switch that the owner of a shared account must have on.</param>
-internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys, UserSwitches protocol)
+internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys)
 {
     private readonly KeyedSlots<MailboxId> _turns = new(1);
 
     public IEmailIndexStore Store => store;
-
-    public UserSwitches Protocol => protocol;
 
     /// <summary>Changes can be calculated across about this many moves and removals of a mailbox.</summary>
     public int GoneRowsMax { get; init; } = 20_000;

@@ -49,7 +49,9 @@ internal interface IEmailIndexStore
     ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page);
 
     /// <summary>Returns all rows of the page's Emails or threads, including those that are gone.</summary>
-    ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ChangePage page);
+    /// <remarks>The folders are read afterwards, so their floors show whether rows were pruned meanwhile.</remarks>
+    ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
+        MailboxId owner, long[]? folders, ChangePage page);
 }
 
 internal interface IThreadKeys

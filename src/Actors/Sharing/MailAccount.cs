@@ -23,6 +23,8 @@ internal sealed class MailAccount
     /// <summary>The ids of the readable folders, or null if the caller may read the whole mailbox.</summary>
     private readonly long[]? _readable;
 
+    private Dictionary<FolderId, EmailCounts>? _counts;
+
     public MailAccount(
         IEmailIndexStore store, MailboxId owner, AccountSnapshot snapshot, FolderAccess? access,
         IReadOnlyDictionary<SharedPart, AccessRights> granted)
@@ -102,6 +104,11 @@ internal sealed class MailAccount
 
     public AccountFolder? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
 
+    public EmailCounts CountsOf(FolderId folder) =>
+        (_counts ??= Indexed.ToDictionary(static one => one.Id, static one => one.Counts)).GetValueOrDefault(folder);
+
+    public long Latest(Func<IndexedFolder, long> value) => Indexed.IsEmpty ? 0 : Indexed.Max(value);
+
     /// <summary>Returns the state after the caller's own flag changes, or null if another write came between.</summary>
     public string? EmailStateAfterFlags(IEnumerable<ModSeq> commits) =>
         commits.Select(static commit => commit.Value).Distinct().Order().ToList() is not [_, ..] all ? EmailState
@@ -134,20 +141,22 @@ internal sealed class MailAccount
         for (var hasMore = folder is not { } one || MayRead(one); hasMore;)
         {
             var rows = await _store.ListAsync(Owner, _readable, page);
-            yield return [.. rows.DistinctBy(static row => row.Body)];
+            yield return [.. rows.Where(row => row.Created <= EmailModSeq).DistinctBy(static row => row.Body)];
             hasMore = rows.Length == page.Limit;
             page = page with { After = rows.LastOrDefault(), Limit = Math.Min(4 * page.Limit, FoundMax) };
         }
     }
 
-    /// <inheritdoc cref="IEmailIndexStore.ListAsync(MailboxId, long[], ChangePage)"/>
-    public ValueTask<ImmutableArray<IndexedRow>> ListChangesAsync(ChangePage page) =>
-        _store.ListAsync(Owner, _readable, page);
+    /// <summary>Returns the past and present rows of each changed Email or thread. Null if some were pruned.</summary>
+    public async ValueTask<List<IGrouping<long, IndexedRow>>?> ListChangesAsync(ChangePage page)
+    {
+        var (rows, folders) = await _store.ListAsync(Owner, _readable, page);
+        return folders.Any(folder => folder.Floor > page.Since && MayRead(folder.Id)) ? null
+            : [.. rows.GroupBy(row => page.OfThreads ? row.Thread : row.Body.Value).OrderBy(static one => one.Key)];
+    }
 
     private static string Tag(string first, IEnumerable<string> more) =>
         $"{EmailIndex.Hash($"{first},{string.Join(',', more)}"):x}";
-
-    private long Latest(Func<IndexedFolder, long> value) => Indexed.IsEmpty ? 0 : Indexed.Max(value);
 
     private bool MayRead(FolderId folder) => _readable is null || Find(folder) is { MayRead: true };
 

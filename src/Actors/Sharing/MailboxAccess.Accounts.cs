@@ -1,13 +1,9 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Delivery;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Actors.Sharing;
-
-/// <summary>Another mailbox in which the caller may list something.</summary>
-/// <param name="Membership">The rights on the whole mailbox. There are none if only folders are shared.</param>
-internal sealed record SharedAccount(MailboxId Owner, string Address, AccessRights Membership, bool IsReadOnly);
 
 /// <summary>This part opens mailboxes as JMAP accounts.</summary>
 internal sealed partial class MailboxAccess
@@ -34,26 +30,6 @@ internal sealed partial class MailboxAccess
         return Show(indexer, owner, await indexer.UpdateAsync(caller, owner, snapshot!.Head, cancellationToken));
     }
 
-    public async ValueTask<ImmutableArray<SharedAccount>> ListAccountsAsync(EmailIndexer indexer)
-    {
-        const AccessRights changing = AccessRules.Changing | AccessRights.CreateFolder | AccessRights.DeleteFolder;
-        var shares = await services.Shares.ListReceivedAsync(caller.Account, null, ShareKind.Mailbox, ShareKind.Folder);
-        return
-        [
-            .. shares.Where(share => Counts(indexer, share)).GroupBy(static share => share.Owner)
-                .Where(static all => all.Any(static share => share.Rights.Has(AccessRights.Lookup)))
-                .Select(static all => new SharedAccount(
-                    all.Key, all.First().OwnerAddress,
-                    all.FirstOrDefault(static share => share.Part == SharedPart.Mailbox)?.Rights ?? AccessRights.None,
-                    IsReadOnly: !all.Any(static share => share.Rights.HasAny(changing))))
-                .OrderBy(static account => account.Owner.Value),
-        ];
-    }
-
-    /// <summary>As in IMAP, a login to another mailbox reaches only that one.</summary>
-    private bool Counts(EmailIndexer indexer, ReceivedShare share) =>
-        _delegated is null && share.Allows(indexer.Protocol);
-
     private MailAccount? Show(EmailIndexer indexer, MailboxId owner, AccountSnapshot? snapshot)
     {
         if (snapshot is null)
@@ -63,7 +39,9 @@ internal sealed partial class MailboxAccess
 
         Dictionary<SharedPart, AccessRights> granted =
             new() { [SharedPart.Mailbox] = owner == caller.Mailbox ? RightsOf(null) : AccessRights.None };
-        foreach (var share in snapshot.Shares.Where(share => Counts(indexer, share)))
+
+        // As in IMAP, a login to another mailbox reaches only that one.
+        foreach (var share in snapshot.Shares.Where(share => _delegated is null && share.Allows(UserSwitches.Jmap)))
         {
             granted[share.Part] = granted.GetValueOrDefault(share.Part) | share.Rights;
         }

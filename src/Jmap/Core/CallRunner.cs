@@ -48,6 +48,10 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
             (call, var error) = method.HasAccount ? await ChooseAccountAsync(call, method) : (call, null);
             result = error ?? await method.RunAsync(call);
         }
+        catch (Mailboxes.AccountGoneException)
+        {
+            result = call.MayHaveWritten ? JmapError.PartialFail : JmapError.AccountNotFound;
+        }
         catch (Exception e) when (e is StoreUnavailableException or AskFailedException)
         {
             result = call.MayHaveWritten ? JmapError.PartialFail : JmapError.Unavailable;

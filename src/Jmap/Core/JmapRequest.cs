@@ -1,4 +1,5 @@
 using MailCluster.Actors.Sharing;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
@@ -6,7 +7,7 @@ using MailCluster.Shared.Sharing;
 namespace MailCluster.Jmap.Core;
 
 /// <summary>One HTTP request of a user who has logged in. What it caches is read again by the next request.</summary>
-internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDependencies services)
+internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDependencies services, EmailIndexer indexer)
 {
     /// <summary>Bounds what result references and body values multiply (invariant I8).</summary>
     private const long ResponseBytesMax = 96 << 20;
@@ -21,6 +22,11 @@ internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDep
     public CancellationToken Aborted => http.RequestAborted;
 
     public MailboxAccess Access => field ??= new(services, user);
+
+    public EmailIndexer Indexer => indexer;
+
+    /// <summary>The cache of <see cref="Mailboxes.OpenAccounts"/>.</summary>
+    public Dictionary<MailboxId, MailAccount?> Opened { get; } = [];
 
     /// <summary>The mailbox that the login has opened. A master login opens another user's.</summary>
     public JmapAccount Primary { get; } = user.Delegation is { } other
@@ -64,7 +70,7 @@ internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDep
         ];
 
     /// <summary>Returns a request with empty caches, for an event stream that must read the rights again.</summary>
-    public JmapRequest Renew() => new(http, user, services);
+    public JmapRequest Renew() => new(http, user, services, indexer);
 
     private JmapAccount Combine(ReceivedShare[] shares) => new(
         shares[0].Owner, shares[0].OwnerAddress, IsPersonal: false,

@@ -61,5 +61,7 @@ internal record struct IndexedFolder(
     long Created, long Changed, long CountsChanged, long LocalCountsChanged, long Gone, long RowsChanged,
     long Delivered, long Floor)
 {
+    public readonly bool ExistedAt(long version) => Created <= version && (Gone == 0 || Gone > version);
+
     public readonly bool HasRowsOf(FolderRow folder) => Rows == folder.Counts!.Messages - folder.Counts.Deleted;
 }

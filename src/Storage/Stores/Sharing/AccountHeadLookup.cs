@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
@@ -60,5 +59,5 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
 
     private static EmailIndex ReadIndex(ISqlRow row) => row.IsNull(3) ? EmailIndex.None : new(
         row.Number(3), row.Number(4), row.Number(5), row.Number(6), row.Number(7) != 0, row.Number(8),
-        [.. MemoryMarshal.Cast<byte, IndexedFolder>(row.Octets(9).AsSpan())]);
+        [.. EmailIndexStore.ReadFolders(row.Octets(9))]);
 }

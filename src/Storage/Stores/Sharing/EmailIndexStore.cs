@@ -185,15 +185,23 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
             page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit);
     }
 
-    public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ChangePage page)
+    public async ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
+        MailboxId owner, long[]? folders, ChangePage page)
     {
         var (id, counted) = page.OfThreads ? ("thread", "AND (created > $4 OR gone + 0 > $4)") : ("body", "");
-        return ListRowsAsync(
+        var rows = RowsOf(
             $"{Rows}mailbox + 0 = $1 AND {InFolders} AND {id} IN (SELECT DISTINCT {id} + 0 FROM email_row "
             + $"WHERE mailbox = $1 AND changed > $4 AND flags >= 0 {counted} AND {InFolders} AND {id} + 0 > $5 "
             + "ORDER BY 1 LIMIT $6)",
             owner.Value, folders is null ? 1 : 0, folders ?? [], page.Since, page.After, page.Limit);
+        var indexed = new SqlLookup<IndexedFolder[]>(
+            "SELECT folders FROM email_index WHERE mailbox = $1", static row => ReadFolders(row.Octets(0)), owner.Value);
+        await RunAsync(rows, indexed).ConfigureAwait(false);
+        return (rows.Rows, indexed.Rows.FirstOrDefault() ?? []);
     }
+
+    public static IndexedFolder[] ReadFolders(ReadOnlySpan<byte> stored) =>
+        [.. MemoryMarshal.Cast<byte, IndexedFolder>(stored)];
 
     private static async ValueTask<bool> SaveAsync(ISqlSession session, MailboxId owner, EmailIndex index) =>
         await session.RunAsync(

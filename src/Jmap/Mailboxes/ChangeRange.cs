@@ -1,0 +1,41 @@
+using System.Globalization;
+using MailCluster.Jmap.Core;
+
+namespace MailCluster.Jmap.Mailboxes;
+
+/// <summary>An object that has changed, and whether it existed at each end of a <see cref="ChangeRange"/>.</summary>
+internal readonly record struct Change(long Id, bool Was, bool Is);
+
+/// <summary>
+/// The changes that a client lacks. An ordinary state is "scope-position". The changes between two positions are paged
+/// by id, so an intermediate state (RFC 8620 §5.2) is "scope-since-until-last id".
+/// </summary>
+internal readonly record struct ChangeRange(long Since, long Until, long After)
+{
+    /// <summary>Returns null if the state has another scope, or is not between the floor and the present.</summary>
+    public static ChangeRange? Parse(string state, string scope, long floor, long now)
+    {
+        var parts = state.Split('-', 5);
+        ChangeRange? range = Array.ConvertAll(parts[1..], Number) switch
+        {
+            [var since] => new(since, now, 0),
+            [var since, var until, > 0 and var after] => new(since, until, after),
+            _ => null,
+        };
+        return parts[0] == scope && floor <= range?.Since && range?.Since <= range?.Until && range?.Until <= now
+            ? range : null;
+
+        static long Number(string text) =>
+            long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
+    }
+
+    /// <param name="changes">In the order of their ids. There must be more than the maximum unless they are all.</param>
+    /// <param name="type">The letter of the ids.</param>
+    public JsonObject Respond(ChangesCall call, List<Change> changes, char type, string scope, string currentState)
+    {
+        var state = changes.Count > call.MaxChanges
+            ? $"{scope}-{Since}-{Until}-{changes[call.MaxChanges - 1].Id}" : $"{scope}-{Until}";
+        var ids = changes.Take(call.MaxChanges).ToLookup(static one => (one.Was, one.Is), one => Ids.Format(type, one.Id));
+        return call.Respond(state, ids[(false, true)], ids[(true, true)], ids[(true, false)], state != currentState);
+    }
+}

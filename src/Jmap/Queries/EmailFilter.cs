@@ -1,0 +1,171 @@
+using MailCluster.Jmap.Core;
+using MailCluster.Shared;
+using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Emails;
+
+namespace MailCluster.Jmap.Queries;
+
+/// <summary>What a filter or a sort looks at. The higher the value, the more it costs.</summary>
+[Flags]
+internal enum EmailFacts
+{
+    None = 0,
+    SizeOrDate = 1,
+    Folders = 2,
+    Keywords = 4,
+    Threads = 8,
+    Header = 16,
+    Structure = 32,
+    Body = 64,
+}
+
+/// <summary>The filter of an Email/query (RFC 8621 §4.4.1). It tests many Emails at once.</summary>
+/// <param name="SelectAsync">Returns the matching Emails, in their order.</param>
+internal sealed record EmailFilter(
+    EmailFacts Needs, Func<EmailScan, List<StoredEmail>, ValueTask<List<StoredEmail>>> SelectAsync)
+{
+    private static readonly string[] Fields = ["from", "to", "cc", "bcc", "subject"];
+
+    private static readonly string[] KeywordTests =
+        ["hasKeyword", "notKeyword", "allInThreadHaveKeyword", "someInThreadHaveKeyword", "noneInThreadHaveKeyword"];
+
+    private static readonly string[] Conditions =
+    [
+        "inMailbox", "inMailboxOtherThan", "before", "after", "minSize", "maxSize", .. KeywordTests,
+        "text", "body", "header", .. Fields,
+    ];
+
+    /// <summary>Is set for "inMailbox".</summary>
+    private FolderId? Folder { get; init; }
+
+    /// <summary>Is set for a conjunction.</summary>
+    private EmailFilter[]? Parts { get; init; }
+
+    /// <summary>Returns a folder that all results are in, if there is one, and the rest of the filter.</summary>
+    public static (FolderId? Folder, EmailFilter Filter) Read(JmapCall call, QueryTerms terms)
+    {
+        var parts = All([terms.ReadFilter(Conditions, fields => All(ReadCondition(call.Request, fields)), Combine)]).Parts!;
+        var folder = Array.Find(parts, static part => part.Folder is not null)?.Folder;
+        return (folder, All(parts.Where(part => folder is null || part.Folder != folder)));
+    }
+
+    /// <param name="test">The name of a condition or of a sort.</param>
+    public static EmailFilter OfKeyword(string test, string keyword)
+    {
+        var name = keyword.ToLowerInvariant();
+        return test switch
+        {
+            "hasKeyword" => Where(EmailFacts.Keywords, Has),
+            "notKeyword" => Where(EmailFacts.Keywords, email => !Has(email)),
+            "allInThreadHaveKeyword" => WhereThread(thread => thread.All(Has)),
+            "someInThreadHaveKeyword" => WhereThread(thread => thread.Any(Has)),
+            _ => WhereThread(thread => !thread.Any(Has)),
+        };
+
+        bool Has(StoredEmail email) => email.Keywords.Contains(name);
+    }
+
+    private static IEnumerable<EmailFilter> ReadCondition(JmapRequest request, JsonFields fields)
+    {
+        // An unknown folder is treated as an empty one, and so is one that the caller may not read.
+        if (fields.Text("inMailbox") is { } id && (Ids.Folder(request.Resolve(id)) ?? default) is var folder)
+        {
+            yield return Where(EmailFacts.Folders, email => email.Folders.Contains(folder)) with { Folder = folder };
+        }
+
+        if (fields.Texts("inMailboxOtherThan")?.Select(request.Resolve).Select(Ids.Folder).ToHashSet() is { } others)
+        {
+            yield return Where(EmailFacts.Folders, email => email.Rows.Any(row => !others.Contains(row.Folder)));
+        }
+
+        var (before, after) = (fields.UtcDate("before"), fields.UtcDate("after"));
+        var (min, max) = (fields.Number("minSize"), fields.Number("maxSize"));
+        if ((before ?? after) is not null || (min ?? max) is not null)
+        {
+            yield return Where(EmailFacts.SizeOrDate, email =>
+                !(email.ReceivedAt >= before || email.ReceivedAt < after || email.Size < min || email.Size >= max));
+        }
+
+        foreach (var test in KeywordTests)
+        {
+            if (fields.Text(test) is { } keyword)
+            {
+                yield return OfKeyword(test, keyword);
+            }
+        }
+
+        foreach (var keys in ReadTexts(fields).GroupBy(static key => key.Depth, static (_, all) => new SearchKey.And([.. all])))
+        {
+            var needs = keys.Depth == SearchDepth.Body ? EmailFacts.Body : EmailFacts.Header;
+            yield return new(needs, (scan, emails) => scan.SearchAsync(emails, keys));
+        }
+    }
+
+    private static List<SearchKey> ReadTexts(JsonFields fields)
+    {
+        List<SearchKey> keys =
+        [
+            .. Fields.SelectMany(name => Words(name, fields.Text(name)), InField),
+            .. Words("body", fields.Text("body")).Select(InBody),
+            .. Words("text", fields.Text("text")).Select(static word =>
+                Fields.Aggregate(InBody(word), (any, name) => new SearchKey.Or(any, InField(name, word)))),
+        ];
+        if (fields.Texts("header") is [{ Length: > 0 and <= SearchWords.LengthMax } header, .. { Length: <= 1 } value])
+        {
+            keys.AddRange(Words("header", value.FirstOrDefault()).DefaultIfEmpty("").Select(one => InField(header, one)));
+        }
+        else if (fields.Node("header") is not null)
+        {
+            fields.Refuse("header", "must have the name of a field, and at most one text");
+        }
+
+        return keys;
+
+        static SearchKey InField(string name, string word) => new SearchKey.Field(name.ToUpperInvariant(), word);
+
+        static SearchKey InBody(string word) => new SearchKey.Contains(word, WithHeader: false);
+
+        IEnumerable<string> Words(string name, string? text)
+        {
+            if (text?.Length > SearchWords.LengthMax)
+            {
+                fields.Refuse(name, $"can have at most {SearchWords.LengthMax} characters");
+                return [];
+            }
+
+            return text is null ? [] : SearchWords.Split(text);
+        }
+    }
+
+    private static EmailFilter Where(EmailFacts needs, Predicate<StoredEmail> test) =>
+        new(needs, (_, emails) => new(emails.FindAll(test)));
+
+    private static EmailFilter WhereThread(Func<IEnumerable<StoredEmail>, bool> test) =>
+        new(EmailFacts.Threads, (scan, emails) => scan.SelectByThreadAsync(emails, test));
+
+    private static EmailFilter Combine(FilterOperator kind, EmailFilter[] parts) =>
+        kind == FilterOperator.Not ? All(parts.Select(Not))
+        : kind == FilterOperator.And || parts.Length == 1 ? All(parts) : Not(All(parts.Select(Not)));
+
+    /// <summary>It always needs something, because a filter that needs nothing is taken to match everything.</summary>
+    private static EmailFilter Not(EmailFilter part) => new(part.Needs | EmailFacts.SizeOrDate, async (scan, emails) =>
+        [.. emails.Except<StoredEmail>(await part.SelectAsync(scan, emails), ReferenceEqualityComparer.Instance)]);
+
+    /// <summary>The cheap parts run first, so that fewer messages are read.</summary>
+    private static EmailFilter All(IEnumerable<EmailFilter> filters)
+    {
+        EmailFilter[] parts = [.. filters.SelectMany(static one => one.Parts ?? [one]).OrderBy(static one => one.Needs)];
+        return new(parts.Aggregate(EmailFacts.None, static (all, one) => all | one.Needs), RunAsync) { Parts = parts };
+
+        async ValueTask<List<StoredEmail>> RunAsync(EmailScan scan, List<StoredEmail> emails)
+        {
+            foreach (var part in parts.TakeWhile(_ => emails.Count > 0))
+            {
+                await scan.TakeTurnAsync();
+                emails = await part.SelectAsync(scan, emails);
+            }
+
+            return emails;
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using MailCluster.Actors.Sharing;
+using MailCluster.Jmap.Core;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Emails;
+
+namespace MailCluster.Jmap.Queries;
+
+/// <summary>An Email in the results of a query.</summary>
+internal readonly record struct Hit(BodyId Id, long Thread, long Received)
+{
+    public static Hit Of(IndexedRow row) => new(row.Body, row.Thread, row.Received);
+
+    public static Hit Of(StoredEmail email) => new(email.Id, email.Thread, email.Message.InternalDate);
+}
+
+/// <summary>The arguments that Email/query and Email/queryChanges share.</summary>
+internal sealed class EmailQuery
+{
+    /// <summary>A lookup in the full-text index costs about the same for few Emails as for this many.</summary>
+    private const int SearchedAtOnce = 65_536;
+
+    private readonly EmailFilter _filter;
+
+    public EmailQuery(JmapCall call, QueryTerms terms)
+    {
+        (Folder, _filter) = EmailFilter.Read(call, terms);
+        (Sort, Collapses) = (new(call, terms), call.Arguments.Flag("collapseThreads") ?? false);
+    }
+
+    /// <summary>The folder that all results are in, or null.</summary>
+    public FolderId? Folder { get; }
+
+    public EmailSort Sort { get; }
+
+    public bool Collapses { get; }
+
+    /// <summary>The index alone answers the query.</summary>
+    public bool IsListing => _filter.Needs == EmailFacts.None && Sort.IsByArrival;
+
+    /// <summary>If false, the results change only when messages come or go.</summary>
+    public bool UsesKeywords => Uses(EmailFacts.Keywords | EmailFacts.Threads);
+
+    public bool Uses(EmailFacts any) => ((_filter.Needs | Sort.Needs) & any) != 0;
+
+    public string StateOf(MailAccount account) => UsesKeywords ? account.EmailState : account.ThreadState;
+
+    /// <summary>Returns null if the results must be counted.</summary>
+    public int? FindTotal(MailAccount account) => _filter.Needs != EmailFacts.None || Folder is not { } folder ? null
+        : Collapses ? account.CountsOf(folder).Threads : account.CountsOf(folder).Emails;
+
+    /// <summary>Compares two Emails of a query that is sorted by arrival.</summary>
+    public bool IsAfter(Hit one, Hit other) =>
+        (one.Received, one.Id.Value).CompareTo((other.Received, other.Id.Value)) * (Sort.IsOldestFirst ? 1 : -1) > 0;
+
+    /// <summary>Returns the results in order. It reads on only when the caller asks for more.</summary>
+    /// <param name="expected">About how many results the caller needs.</param>
+    public IAsyncEnumerable<Hit> RunAsync(EmailScan scan, long expected)
+    {
+        var isWhole = !Sort.IsByArrival || Uses(EmailFacts.Body);
+        var rows = isWhole ? int.MaxValue : Math.Clamp(Collapses ? 4 * expected : expected, 32, int.MaxValue);
+        var hits = ListAsync(scan, (int)rows).SelectMany(static page => page);
+        return Collapses ? hits.DistinctBy(static hit => hit.Thread) : hits;
+    }
+
+    private async IAsyncEnumerable<IEnumerable<Hit>> ListAsync(EmailScan scan, int firstPage)
+    {
+        List<StoredEmail> untested = [], unsorted = [];
+        await foreach (var page in scan.Account.ListAsync(Folder, Sort.IsOldestFirst, firstPage))
+        {
+            await scan.TakeTurnAsync();
+            if (IsListing)
+            {
+                yield return page.Select(Hit.Of);
+                continue;
+            }
+
+            var found = await scan.Account.FindEmailsAsync(page.Select(static row => row.Body));
+            untested.AddRange(page.Select(row => found.GetValueOrDefault(row.Body)).OfType<StoredEmail>());
+            if (!Uses(EmailFacts.Body) || untested.Count >= SearchedAtOnce)
+            {
+                yield return await TestAsync();
+            }
+        }
+
+        yield return await TestAsync();
+        if (unsorted.Count > 0)
+        {
+            yield return (await Sort.SortAsync(scan, unsorted)).Select(Hit.Of);
+        }
+
+        async ValueTask<IEnumerable<Hit>> TestAsync()
+        {
+            var matching = await _filter.SelectAsync(scan, untested);
+            untested = [];
+            unsorted.AddRange(Sort.IsByArrival ? [] : matching);
+            return Sort.IsByArrival ? matching.Select(Hit.Of) : [];
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using MailCluster.Actors.Sharing;
+using MailCluster.Messages;
+using MailCluster.Shared;
+using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Jmap.Queries;
+
+/// <summary>Reads what the filter and the sort of one query need, under the limits of an IMAP search.</summary>
+/// <remarks>The methods throw <see cref="TimeoutException"/>.</remarks>
+internal sealed class EmailScan(
+    MailAccount account, FolderId? folder, SearchAnswers search, SearchDeadline deadline)
+{
+    private const int ThreadsPerRead = 512;
+
+    public MailAccount Account => account;
+
+    public async ValueTask TakeTurnAsync()
+    {
+        await deadline.TakeTurnAsync();
+        deadline.Check();
+    }
+
+    public async ValueTask<List<StoredEmail>> SearchAsync(List<StoredEmail> emails, SearchKey.And keys) =>
+        [.. await search.FindAsync(keys, ViewOf(emails), (index, _) => emails[index])];
+
+    public async ValueTask<Dictionary<SortField, SortColumn>> ReadColumnsAsync(
+        List<StoredEmail> emails, IEnumerable<SortField> fields)
+    {
+        var (table, _) = await search.FillAsync(
+            new([]), ViewOf(emails), [.. fields.Distinct().Select(static one => new SortKey(one, false))]);
+        return table.Columns.ToDictionary(static column => column.Field);
+    }
+
+    public async ValueTask<List<StoredEmail>> SelectByThreadAsync(
+        List<StoredEmail> emails, Func<IEnumerable<StoredEmail>, bool> test)
+    {
+        var matching = await ListThreadsAsync(emails.Select(static email => email.Thread))
+            .Where(thread => test(thread)).Select(static thread => thread.Key).ToHashSetAsync();
+        return emails.FindAll(email => matching.Contains(email.Thread));
+    }
+
+    public async IAsyncEnumerable<IGrouping<long, StoredEmail>> ListThreadsAsync(IEnumerable<long> ids)
+    {
+        foreach (var some in ids.Distinct().Chunk(ThreadsPerRead))
+        {
+            await TakeTurnAsync();
+            foreach (var thread in await account.FindThreadsAsync(some))
+            {
+                yield return thread;
+            }
+        }
+    }
+
+    /// <summary>The negative id keeps the cached sort keys apart from those of IMAP's view of the folder.</summary>
+    private FolderView ViewOf(List<StoredEmail> emails) => new(
+        new(-folder?.Value ?? 0), default, default, default, [], emails.Select(static one => one.Message).ToArray());
+}
