@@ -11,6 +11,9 @@ internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings)
     private static readonly Type[] Types =
     [
         typeof(CoreFeature),
+        typeof(Blobs.BlobFeature),
+        typeof(Emails.EmailFeature),
+        typeof(Emails.SnippetFeature),
         typeof(Mailboxes.MailboxFeature),
         typeof(Threads.ThreadFeature),
         typeof(Queries.QueryFeature),

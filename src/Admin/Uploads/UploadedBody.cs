@@ -22,6 +22,9 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
     private WireOctetCounter _wire;
     private int _headLength;
 
+    /// <summary>Staging stops beyond this size. A caller with a limit below the head's size must check it too.</summary>
+    public long Limit { get; init; } = OctetsMax;
+
     public BodyId Body => staging.Body;
 
     /// <summary>The first bytes of the message. The memory is valid until this object is disposed.</summary>
@@ -35,7 +38,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
 
     /// <summary>
     /// Returns false, without reading the rest, if the store refuses a chunk or the message exceeds <see
-    /// cref="OctetsMax"/>.
+    /// cref="Limit"/>.
     /// </summary>
     public async ValueTask<bool> TryReadAsync(Stream content, CancellationToken cancellationToken)
     {
@@ -81,7 +84,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
                 }
 
                 Count(chunk.AsSpan(0, length));
-                if (Octets > OctetsMax
+                if (Octets > Limit
                     || await staging.StageAsync(Chunks + 1, chunk.AsMemory(0, length), CancellationToken.None)
                         != CommitOutcome.Committed)
                 {

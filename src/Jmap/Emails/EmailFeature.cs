@@ -1,0 +1,93 @@
+using MailCluster.Jmap.Blobs;
+using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Mailboxes;
+using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Emails;
+
+namespace MailCluster.Jmap.Emails;
+
+/// <summary>Email/get (RFC 8621 §4.2) and Email/parse (§4.9).</summary>
+internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : JmapFeature
+{
+    private static readonly JmapError TooMany = JmapError.TooManyObjects(CoreFeature.MaxObjectsInGet);
+
+    public override IEnumerable<JmapMethod> Methods =>
+        [new("Email/get", Capability.Mail, GetAsync), new("Email/parse", Capability.Mail, ParseAsync)];
+
+    private static JsonNode? MetadataOf(StoredEmail email, string property) => property switch
+    {
+        "id" => Ids.Of(email.Id),
+        "threadId" => Ids.Format('T', email.Thread),
+        "mailboxIds" => email.Folders.Select(Ids.Of).ToJsonSet(),
+        "keywords" => email.Keywords.ToJsonSet(),
+        "size" => (long)email.Size,
+        _ => email.ReceivedAt.ToUtcDate(),
+    };
+
+    private async ValueTask<MethodResult> GetAsync(JmapCall call)
+    {
+        var get = new GetCall(call, EmailProjection.GetDefaults, isKnown: static _ => true);
+        var projection = new EmailProjection(call, get.Properties);
+        if (get.Check() is { } error)
+        {
+            return error;
+        }
+
+        var account = await call.OpenAccountAsync();
+        var ids = get.Ids is null
+            ? await account.ListEmailIdsAsync(CoreFeature.MaxObjectsInGet + 1)
+            : [.. get.Ids.Select(Ids.Email).OfType<BodyId>()];
+        if (ids.Length > CoreFeature.MaxObjectsInGet)
+        {
+            return TooMany;
+        }
+
+        var found = await account.FindEmailsAsync(ids);
+        var emails = ids.Where(found.ContainsKey).Select(id => found[id]).ToArray();
+        var list = new List<JsonObject>(emails.Length);
+        await contents.ReadAsync(
+            Array.ConvertAll(emails, static email => email.Message), projection.Needs,
+            async (index, content) =>
+            {
+                list.Add(await projection.BuildAsync(
+                    BlobIds.OfMessage(emails[index].Id), content, name => MetadataOf(emails[index], name)));
+                return projection.Fits;
+            },
+            call.Request.Aborted);
+        return projection.TryReserve() ? get.Respond(account.EmailState, list) : JmapError.ResponseTooLarge;
+    }
+
+    private async ValueTask<MethodResult> ParseAsync(JmapCall call)
+    {
+        var ids = call.Arguments.Require("blobIds").Texts("blobIds") ?? [];
+        var projection = new EmailProjection(call, call.Arguments.Texts("properties") ?? EmailProjection.ParseDefaults);
+        if ((call.Arguments.CheckArguments() ?? (ids.Length > CoreFeature.MaxObjectsInGet ? TooMany : null)) is { } error)
+        {
+            return error;
+        }
+
+        var (parsed, notParsable, notFound) = (new JsonObject(), new List<string>(), new List<string>());
+        foreach (var id in ids.Distinct().TakeWhile(_ => projection.Fits))
+        {
+            var blob = await blobs.FindAsync(call, id);
+
+            // A message needs a header field, and not only the empty line.
+            if (blob is not null && await blobs.ParseAsync(call, id, blob) is var (open, outline)
+                && await EmailContent.ReadAsync(open(), outline) is { Header.Length: > 2 } content)
+            {
+                parsed[id] = await projection.BuildAsync(id, content, name => name == "size" ? blob.Size : null);
+            }
+            else
+            {
+                (blob is null ? notFound : notParsable).Add(id);
+            }
+        }
+
+        return !projection.TryReserve() ? JmapError.ResponseTooLarge : new JsonObject
+        {
+            ["parsed"] = parsed.Count > 0 ? parsed : null,
+            ["notParsable"] = notParsable.Count > 0 ? notParsable.ToJson() : null,
+            ["notFound"] = notFound.Count > 0 ? notFound.ToJson() : null,
+        };
+    }
+}

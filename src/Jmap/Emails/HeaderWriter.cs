@@ -1,0 +1,135 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using MailCluster.Jmap.Core;
+using MailCluster.Shared.Text;
+using MimeKit.Utils;
+
+namespace MailCluster.Jmap.Emails;
+
+/// <summary>
+/// Writes header fields from the forms of RFC 8621 §4.1.2. A draft may have invalid addresses, which MimeKit's address
+/// types refuse. No value can begin another field.
+/// </summary>
+internal static partial class HeaderWriter
+{
+    /// <summary>The limit for a line with encoded words (RFC 2047 §2).</summary>
+    private const int FoldAt = 76;
+
+    /// <summary>RFC 5322 §2.1.1.</summary>
+    private const int LineOctetsMax = 998;
+
+    /// <summary>This many characters fit into an encoded word, even if each takes four bytes.</summary>
+    private const int CharactersPerWord = 11;
+
+    /// <summary>Returns the field with its line ending, or null if the value is invalid for the form.</summary>
+    public static string? Write(string name, HeaderForm form, JsonNode? value)
+    {
+        var text = form switch
+        {
+            HeaderForm.Raw => value.AsText(),
+            HeaderForm.Text => value.AsText() is { } words ? Encode(words, isPhrase: false) : null,
+            HeaderForm.Addresses => Join(value, ", ", Address),
+            HeaderForm.GroupedAddresses => Join(value, ", ", Group),
+            HeaderForm.MessageIds => Join(value, " ", Bracketed),
+            HeaderForm.URLs => Join(value, ", ", Bracketed),
+            _ => value.AsDate() is { } date ? DateUtils.FormatDate(date) : null,
+        };
+        var field = form == HeaderForm.Raw ? $"{name}:{text}" : Fold(name, text ?? "");
+        return text is null || BrokenLine().IsMatch(field)
+            || field.Split("\r\n").Any(static line => Encoding.UTF8.GetByteCount(line) > LineOctetsMax)
+                ? null : field + "\r\n";
+    }
+
+    /// <summary>Accepts a message id or a URL, without angle brackets.</summary>
+    public static string? Bracketed(JsonNode? item) =>
+        item.AsText() is { Length: > 0 } text && !text.Any(static c => c is <= ' ' or '<' or '>') ? $"<{text}>" : null;
+
+    private static string? Join(JsonNode? list, string separator, Func<JsonNode?, string?> write) =>
+        (list as JsonArray)?.Select(write).ToList() is { } items && !items.Contains(null)
+            ? string.Join(separator, items.Where(static item => item!.Length > 0)) : null;
+
+    private static string? Group(JsonNode? group)
+    {
+        var fields = new JsonFields(group as JsonObject ?? []);
+        var (name, members) = (fields.Text("name"), Join(fields.Node("addresses"), ", ", Address));
+        if (members is null || fields.CheckProperties() is not null)
+        {
+            return null;
+        }
+
+        // White space must follow an encoded word (RFC 2047 §5).
+        var phrase = Encode(name?.Trim() ?? "", isPhrase: true);
+        return phrase.Length == 0 ? members : $"{phrase}{(phrase[^1] == '=' ? " " : "")}: {members};";
+    }
+
+    private static string? Address(JsonNode? address)
+    {
+        var fields = new JsonFields(address as JsonObject ?? []);
+        var (name, email) = (fields.Text("name")?.Trim(), fields.RequiredText("email").Trim(' '));
+        if (fields.CheckProperties() is not null || email.Any(static c => c is < ' ' or '<' or '>'))
+        {
+            return null;
+        }
+
+        // With A-labels, the message does not need SMTPUTF8.
+        var domain = email.LastIndexOf('@') + 1;
+        if (domain > 0 && !Ascii.IsValid(email) && Ascii.IsValid(email.AsSpan(0, domain)))
+        {
+            email = email[..domain] + DomainName.ToAscii(email[domain..]);
+        }
+
+        return name is { Length: > 0 } ? $"{Encode(name, isPhrase: true)} <{email}>"
+            : PlainAddress().IsMatch(email) ? email : $"<{email}>";
+    }
+
+    private static string Encode(string text, bool isPhrase)
+    {
+        text = Controls().Replace(text, " ");
+        if (text.Contains("=?", StringComparison.Ordinal) || LongWord().IsMatch(text))
+        {
+            // MimeKit would leave text that looks like an encoded word, and that a reader would decode.
+            return string.Join(' ', text.EnumerateRunes().Chunk(CharactersPerWord).Select(static runes =>
+                $"=?utf-8?b?{Convert.ToBase64String(Encoding.UTF8.GetBytes(string.Concat(runes)))}?="));
+        }
+
+        return !Ascii.IsValid(text)
+            ? Encoding.ASCII.GetString(
+                isPhrase ? Rfc2047.EncodePhrase(Encoding.UTF8, text) : Rfc2047.EncodeText(Encoding.UTF8, text))
+            : isPhrase && !Atoms().IsMatch(text) ? MimeUtils.Quote(text) : text;
+    }
+
+    private static string Fold(string name, string value)
+    {
+        var (field, lineStart) = (new StringBuilder(name).Append(':'), 0);
+        foreach (var (index, word) in FoldingPoint().Split(" " + value).Index())
+        {
+            if (index > 0 && field.Length - lineStart + word.Length > FoldAt)
+            {
+                lineStart = field.Append("\r\n").Length;
+            }
+
+            field.Append(word);
+        }
+
+        return field.ToString();
+    }
+
+    [GeneratedRegex(@"(?<=[^ \t])(?=[ \t]+[^ \t])")]
+    private static partial Regex FoldingPoint();
+
+    /// <summary>Matches a NUL, and any line break that is not a fold.</summary>
+    [GeneratedRegex(@"\x00|\r(?!\n[ \t]+[^ \t\r])|(?<!\r)\n")]
+    private static partial Regex BrokenLine();
+
+    [GeneratedRegex(@"[\x00-\x08\x0A-\x1F\x7F]+")]
+    private static partial Regex Controls();
+
+    [GeneratedRegex(@"(?<![!-~])[!-~]{400}|(?<![ \t])[ \t]{80}")]
+    private static partial Regex LongWord();
+
+    [GeneratedRegex(@"^(?>[\w'-]+ ?)*\z")]
+    private static partial Regex Atoms();
+
+    [GeneratedRegex(@"^[\w.+=-]+@[\w.-]+\z")]
+    private static partial Regex PlainAddress();
+}
