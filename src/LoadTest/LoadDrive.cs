@@ -152,6 +152,7 @@ internal sealed class LoadDrive : WheelTimer
         ClientKind.Pop3 => new Pollers(_run, plan, meter),
         ClientKind.Imap => new ImapReaders(_run, plan, meter),
         ClientKind.Sync => new SyncClients(_run, plan, meter),
+        ClientKind.Jmap => new JmapClients(_run, plan, meter),
         ClientKind.Poll => new UidlPollers(_run, plan, meter),
         ClientKind.Push => new PushClients(_run, plan, meter),
         ClientKind.Hostile => new GatewayClients(_run, plan, meter),

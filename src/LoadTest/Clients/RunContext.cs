@@ -182,5 +182,7 @@ internal sealed class TargetAddresses(Target target)
 
     public SocketAddress? Imaps { get; } = target.Imaps?.Serialize();
 
-    public SocketAddress?[] Services => [Smtp, Submission, Submissions, Pop3, Pop3s, Imap, Imaps];
+    public SocketAddress? Jmap { get; } = target.Jmap?.Serialize();
+
+    public SocketAddress?[] Services => [Smtp, Submission, Submissions, Pop3, Pop3s, Imap, Imaps, Jmap];
 }

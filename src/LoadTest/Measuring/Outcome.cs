@@ -31,13 +31,15 @@ internal enum Stage
 
 /// <summary>The result of an operation: success, or the stage at which it failed and why.</summary>
 /// <param name="Code">
-/// The SMTP reply code, -1 for POP3's -ERR, <see cref="No"/> or <see cref="Bad"/> for IMAP, 1 for success, or 0 if
+/// The SMTP reply code or HTTP status, -1 for POP3's -ERR, one of the constants below, 1 for success, or 0 if
 /// there was no reply.
 /// </param>
 internal readonly record struct Outcome(Stage Stage, int Code, ConnectionEnd End)
 {
     public const int No = -2;
     public const int Bad = -3;
+    public const int MethodError = -4;
+    public const int NotJson = -5;
 
     public static readonly Outcome Done = new(Stage.Quit, 1, ConnectionEnd.None);
 
@@ -56,6 +58,8 @@ internal readonly record struct Outcome(Stage Stage, int Code, ConnectionEnd End
         -1 => "-ERR",
         No => "NO",
         Bad => "BAD",
+        MethodError => "JMAP error",
+        NotJson => "not JSON",
         > 1 => Code.ToString(System.Globalization.CultureInfo.InvariantCulture),
         _ => End switch
         {

@@ -39,7 +39,7 @@ public static class HtmlReport
         page.Append(CultureInfo.InvariantCulture,
             $"<p class=\"soft\">{Html.Text(result.Scenario.About)}. Run {result.Run}, ended {now:yyyy-MM-dd HH:mm:ss zzz}.</p>");
         WriteVerdict(page, result);
-        WriteList(page, "contradictions", "Inconsistent IMAP responses", result.Contradictions);
+        WriteList(page, "contradictions", "Inconsistent IMAP and JMAP responses", result.Contradictions);
         WriteList(page, "bottlenecks", "Load generator bottlenecks", result.Bottlenecks);
         WriteTable(page, result);
         WriteTimeline(page, result);

@@ -56,6 +56,7 @@ internal static class Preflight
                         target.Pop3 is null && (target.Pop3s is null || client.Tls < 1) ? "pop3" : null,
                     ClientKind.Imap or ClientKind.Sync or ClientKind.Push =>
                         target.Imap is null && (target.Imaps is null || client.Tls < 1) ? "imap" : null,
+                    ClientKind.Jmap => target.Jmap is null ? "jmap" : null,
                     ClientKind.Idle when client.IdlesInPop3 => target.Pop3 is null && target.Pop3s is null
                         ? "pop3" : null,
                     _ => target.Smtp is null ? "smtp" : null,
@@ -149,6 +150,7 @@ internal static class Preflight
         {
             ("smtp", target.Smtp), ("submission", target.Submission), ("submissions", target.Submissions),
             ("pop3", target.Pop3), ("pop3s", target.Pop3s), ("imap", target.Imap), ("imaps", target.Imaps),
+            ("jmap", target.Jmap),
         }.Where(service => service.Place is not null).Select(service => (service.Name, service.Place!));
 
     private static async Task<string?> RefusalAsync(IPEndPoint endpoint, CancellationToken cancellationToken)

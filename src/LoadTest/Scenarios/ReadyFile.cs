@@ -31,6 +31,7 @@ internal sealed record ReadyFile(int ProcessId, Target Target)
                 Pop3s = places.GetValueOrDefault("pop3s"),
                 Imap = places.GetValueOrDefault("imap"),
                 Imaps = places.GetValueOrDefault("imaps"),
+                Jmap = places.GetValueOrDefault("web"),
                 Admin = http is null ? null : new Uri($"http://{http}"),
             });
         }

@@ -54,6 +54,9 @@ public sealed record Target
 
     public IPEndPoint? Imaps { get; init; }
 
+    /// <summary>A web listener that serves JMAP.</summary>
+    public IPEndPoint? Jmap { get; init; }
+
     public Uri? Admin { get; init; }
 
     /// <summary>The URL that a scenario with failover checks. Null means /health/ready of the admin API.</summary>
@@ -91,6 +94,7 @@ public enum ClientKind
     Sync,
     Poll,
     Push,
+    Jmap,
 }
 
 public enum ConnectionUse

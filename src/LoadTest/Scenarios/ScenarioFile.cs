@@ -118,6 +118,7 @@ public static class ScenarioFile
             Pop3s = target.Endpoint("pop3s"),
             Imap = target.Endpoint("imap"),
             Imaps = target.Endpoint("imaps"),
+            Jmap = target.Endpoint("jmap"),
             Admin = ReadUrl(target, "admin"),
             Health = ReadUrl(target, "health"),
         };
@@ -269,6 +270,7 @@ public static class ScenarioFile
                 Idle = client.Duration("idle", plan.Idle),
             },
             ClientKind.Poll => plan with { RetrieveMax = client.Whole("retrieveMax", 10, 0, 10_000) },
+            ClientKind.Jmap => plan with { RetrieveMax = client.Whole("retrieveMax", 10, 0, 50) },
             ClientKind.Push => plan with { Idle = client.Duration("idle", TimeSpan.FromMinutes(25)) },
             ClientKind.Idle => plan with { IdlesInPop3 = client.Choice("protocol", Idling.Smtp) == Idling.Pop3 },
             ClientKind.Slow => plan with { OctetsPerSecond = client.Number("octetsPerSecond", 20, 0.1, 1_000_000) },

@@ -83,7 +83,7 @@ public static class ScenarioText
     {
         ("SMTP", target.Smtp), ("submission", target.Submission), ("submission with TLS", target.Submissions),
         ("POP3", target.Pop3), ("POP3 with TLS", target.Pop3s),
-        ("IMAP", target.Imap), ("IMAP with TLS", target.Imaps), ("admin", target.Admin),
+        ("IMAP", target.Imap), ("IMAP with TLS", target.Imaps), ("JMAP", target.Jmap), ("admin", target.Admin),
     }.Where(service => service.Place is not null).Select(service => $"{service.Name} {service.Place}"));
 
     private static string Describe(SizePlan sizes)
@@ -109,6 +109,7 @@ public static class ScenarioText
                 $"{client.Count:N0} senders that send a message body at {client.OctetsPerSecond:0.#} bytes per second and never finish it."),
             ClientKind.Push => Invariant($"{client.Count:N0} IMAP sessions that wait in IDLE and reconnect, {tls}."),
             ClientKind.Sync => $"IMAP users who download their new mail, {Describe(client.Arrivals!)}, {tls}.",
+            ClientKind.Jmap => $"JMAP users who read their new mail, {Describe(client.Arrivals!)}, {tls}.",
             ClientKind.Poll => $"POP3 users who leave their mail on the server, {Describe(client.Arrivals!)}, {tls}.",
             ClientKind.Hostile => $"attackers, {Describe(client.Arrivals!)}.",
             ClientKind.Pop3 => Invariant(
