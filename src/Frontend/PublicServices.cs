@@ -43,6 +43,7 @@ internal static class PublicServices
             discovery.Web.Port ?? 443, exchangers, discovery.MtaStsMode, discovery.MtaStsMaxAge)
         {
             ServesDav = options.Dav.Enabled,
+            ServesJmap = options.Jmap.Enabled,
             ResolvesAliases = discovery.ResolveAliases,
             ShowsNames = discovery.ShowNames,
             OtherNames =
@@ -75,9 +76,9 @@ internal static class PublicServices
                        Host = server.HostName,
                    },
 
-                // RFC 6764 §3. Without a TXT record, clients start at the well-known paths.
-                .. from name in (string[])["caldavs", "carddavs"]
-                   where endpoints.DavUrl is not null
+                // RFC 6764 §3 and RFC 8620 §2.2. Without a TXT record, clients start at the well-known paths.
+                .. from name in (string[])["caldavs", "carddavs", "jmap"]
+                   where (name == "jmap" ? endpoints.JmapUrl : endpoints.DavUrl) is not null
                    select new MailService(name, endpoints.WebPort) { Host = endpoints.WebHostName },
             ],
             Web = endpoints.WebHostName is { } web

@@ -3,6 +3,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Web;
+using MailCluster.Intake.JunkControl;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Http;
 using Microsoft.AspNetCore.Cors.Infrastructure;
@@ -16,7 +17,8 @@ namespace MailCluster.Jmap;
 /// <summary>Serves JMAP: authenticates each request, and passes it to its route.</summary>
 internal sealed class JmapServer(
     HttpLogins logins, JmapFeatures features, SessionResource session, ApiResource api, RequestCounts running,
-    JmapSettings settings, AccessDependencies access, EmailIndexer indexer, ClusterUpgrade upgrade, JmapMetrics metrics)
+    JmapSettings settings, AccessDependencies access, EmailIndexer indexer, ClusterUpgrade upgrade, JmapMetrics metrics,
+    MailboxProtocols protocols)
 {
     /// <summary>Kestrel discards this much of a body beyond the limits, so that the client can read the error.</summary>
     private const long DiscardedBytesMax = 256 << 20;
@@ -116,6 +118,8 @@ internal sealed class JmapServer(
             return new(StatusCodes.Status405MethodNotAllowed, $"Use {route.Method} at this URL.");
         }
 
+        // Like an IMAP user, this one can see the Junk folder.
+        protocols.Note(user.Account.Mailbox, MailboxProtocols.Imap);
         var request = new JmapRequest(http, user, access, indexer);
         return !upgrade.IsPast07 ? Upgrading
             : http.Request.Headers.ContentEncoding.ToString() is not ("" or "identity")

@@ -18,7 +18,7 @@ internal static class AppPasswordCommand
     {
         var address = CommandArguments.User();
         var name = new Argument<string>("name") { Description = "The device or program, such as phone" };
-        var settings = new Option<bool>("--settings") { Description = "Also shows the server settings" };
+        var settings = new Option<bool>("--settings") { Description = "Also shows the servers and the JMAP token" };
         var command = new Command("add", "Creates an app password and shows it once") { address, name, settings };
         command.SetExamples("app-password add ann@example.test phone");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
@@ -32,6 +32,10 @@ internal static class AppPasswordCommand
             {
                 DiscoveryCommands.Print(
                     terminal, await DiscoveryCommands.ReadSettingsAsync(client, user, cancellationToken));
+                if (made.JmapToken is { } token)
+                {
+                    terminal.Line($"Bearer token for JMAP: {token}");
+                }
             }
         });
     }

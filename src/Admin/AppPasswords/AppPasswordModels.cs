@@ -11,4 +11,8 @@ public sealed record NewAppPassword(
     [property: Description("Names the device or program: 1 to 64 characters, unique for the user")] string Name);
 
 public sealed record MadeAppPassword(
-    string Name, [property: Description("Returned only once; it cannot be read again")] string Password);
+    string Name, [property: Description("Returned only once; it cannot be read again")] string Password)
+{
+    [Description("The address and the password as one Bearer token for JMAP. Null if JMAP is off")]
+    public string? JmapToken { get; init; }
+}

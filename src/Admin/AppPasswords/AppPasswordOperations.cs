@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.SharedMailboxes;
 using MailCluster.Frontend.Admin;
@@ -8,7 +9,7 @@ namespace MailCluster.Admin.AppPasswords;
 
 /// <summary>Manages app passwords: one password per device, each of which can be revoked on its own.</summary>
 internal sealed class AppPasswordOperations(
-    CallerDirectory lookup, IPasswordStore passwords, NewPasswords hasher, TimeProvider time)
+    CallerDirectory lookup, IPasswordStore passwords, NewPasswords hasher, PublicEndpoints endpoints, TimeProvider time)
 {
     public Task<Outcome<Page<AppPasswordView>>> ListAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
@@ -59,7 +60,10 @@ internal sealed class AppPasswordOperations(
             account, new AppPassword(0, name, keys, time.GetUtcNow(), null), cancellationToken);
         return change switch
         {
-            DirectoryChange.Done => new MadeAppPassword(name, password),
+            DirectoryChange.Done => new MadeAppPassword(name, password)
+            {
+                JmapToken = endpoints.ServesJmap ? PasswordToken.Write(account.Address, password) : null,
+            },
             DirectoryChange.AlreadyExists =>
                 Refusal.Exists("The name is taken", $"{account.Address} has an app password {name}."),
             _ => Refusal.Changed("The user was changed by another request"),

@@ -15,7 +15,7 @@ internal sealed class ClientSettingsOperations(CallerDirectory lookup, PublicEnd
                 ? $"{AppleProfile.Path}?emailaddress={Uri.EscapeDataString(account.Address)}{name}" : null;
             return new ClientSettingsView(
                 account.Address, [.. endpoints.Servers.Select(View)], path,
-                path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl);
+                path is null ? null : endpoints.WebOrigin + path, endpoints.DavUrl, endpoints.JmapUrl);
         });
 
     private static ClientServerView View(ClientServer server) => new(

@@ -30,6 +30,11 @@ internal static class DiscoveryCommands
             terminal.Line($"Calendars and contacts: {dav}");
         }
 
+        if (settings.JmapUrl is { } jmap)
+        {
+            terminal.Line($"JMAP: {jmap}");
+        }
+
         if (settings.AppleProfileUrl is { } url)
         {
             terminal.Line($"Apple profile: {url}");

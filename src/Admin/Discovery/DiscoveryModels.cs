@@ -15,7 +15,8 @@ internal sealed record ClientSettingsView(
     [property: Description("The path and query of the Apple profile on the web listener. Null if there is none")]
     string? AppleProfilePath,
     [property: Description("The public address of that profile")] string? AppleProfileUrl,
-    [property: Description("The URL for CalDAV and CardDAV clients. Null if that service is off")] string? DavUrl);
+    [property: Description("The URL for CalDAV and CardDAV clients. Null if that service is off")] string? DavUrl,
+    [property: Description("The URL for JMAP clients. Null if that service is off")] string? JmapUrl = null);
 
 internal sealed record MtaStsRequest(
     [property: Description("testing, enforce or none. Null means the host's Discovery.MtaStsMode")] string? Mode);

@@ -54,6 +54,11 @@ internal sealed record PublicEndpoints(
     /// <summary>The URL from which CalDAV and CardDAV clients find a user's collections, or null.</summary>
     public string? DavUrl => ServesDav && WebOrigin is { } origin ? $"{origin}/dav/" : null;
 
+    public bool ServesJmap { get; init; }
+
+    /// <summary>The URL of the JMAP session, or null if JMAP is off.</summary>
+    public string? JmapUrl => ServesJmap && WebOrigin is { } origin ? $"{origin}/.well-known/jmap" : null;
+
     /// <summary>True for one of the host's names, and for the domains above them except the top-level one.</summary>
     public bool IsProviders(string name) => HostNames.Concat(OtherNames).Any(own =>
         own.Equals(name, StringComparison.OrdinalIgnoreCase)

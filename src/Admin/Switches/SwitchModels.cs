@@ -19,6 +19,7 @@ internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
         new(UserSwitches.OutsideForwarding, "outside-forwarding", "Forwarding to outside addresses"),
         new(UserSwitches.Sharing, "sharing", "Sharing folders, calendars and address books"),
         new(UserSwitches.Visible, "visible", "Visible to other users"),
+        new(UserSwitches.Jmap, "jmap", "JMAP"),
     ];
 }
 
@@ -41,7 +42,7 @@ internal sealed record SwitchesView(IReadOnlyList<SwitchView> Items);
 /// <summary>Switches that no list names stay as they are.</summary>
 internal sealed record SwitchChange(
     [property: Description(
-        "The switches to turn on: imap, pop3, smtp, sieve, dav, sending, outside-forwarding, sharing or visible")]
+        "The switches to turn on: imap, pop3, smtp, sieve, dav, sending, outside-forwarding, sharing, visible, jmap")]
     IReadOnlyList<string>? On = null,
     [property: Description("The switches to turn off")] IReadOnlyList<string>? Off = null,
     [property: Description("The switches that follow the default again")] IReadOnlyList<string>? Default = null)

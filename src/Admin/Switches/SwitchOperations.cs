@@ -91,6 +91,8 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
             warnings.Add(
                 party != caller.Party && isOn == false
                     ? "The cluster is being upgraded, so the tenant can undo this. Repeat it after the upgrade."
+                : user is null && bit == UserSwitches.Jmap && isOn == true && !now.IsOn(UserSwitches.Imap)
+                    ? "The switch jmap stays off while imap is off. Turn it on for single users instead."
                 : !now.IsOffBy(party, bit) && now.IsOffBy(other, bit)
                     ? $"The switch {one.Name} stays off, because the {other.Name()} has turned it off."
                 : old.IsOffBy(other, bit) && !now.IsOffBy(other, bit)
@@ -112,7 +114,7 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
         let offBy = (Party.Host | Party.Tenant).Each().Where(party => stored.IsOffBy(party, one.Bit))
         select new SwitchView(
             one.Name, Text(host == false ? host : tenant ?? host), stored.IsOn(one.Bit),
-            !(stored.Host.OffByDefault | stored.Tenant.OffByDefault).HasFlag(one.Bit), Text(host), Text(tenant),
+            !stored.Host.IsOffByDefault(one.Bit) && !stored.Tenant.IsOffByDefault(one.Bit), Text(host), Text(tenant),
             [.. offBy.Select(Parties.Name)]),
     ]);
 }

@@ -48,6 +48,8 @@ internal sealed class HttpLogins(
 
     private string Realm => $"realm=\"{service.Realm}\"";
 
+    private bool TakesTokens => providers.IssuesTokens || service.Switch == UserSwitches.Jmap;
+
     public async ValueTask<(SaslIdentity? User, LoginRefusal? Error)> AuthenticateAsync(HttpContext http)
     {
         if (!http.Request.IsHttps && !service.AllowsPlainHttp)
@@ -61,9 +63,10 @@ internal sealed class HttpLogins(
             return (known, null);
         }
 
-        var bearer = providers.IssuesTokens ? TokenExchange.ReadBearer(header) : null;
-        var (user, error) = bearer is not null ? await BearerAsync(http, header, bearer)
-            : TokenOf(header, Basic) is { } credentials ? await BasicAsync(http, header, credentials)
+        var bearer = TakesTokens ? TokenExchange.ReadBearer(header) : null;
+        var (user, error) = PasswordToken.Read(bearer) is { } packed ? await PasswordAsync(http, Bearer, packed)
+            : bearer is not null && providers.IssuesTokens ? await BearerAsync(http, header, bearer)
+            : TokenOf(header, Basic) is { } credentials ? await PasswordAsync(http, Basic, credentials)
             : service.AcceptTicket is not null && TokenOf(header, Negotiate) is { } ticket
                 ? await NegotiateAsync(http, ticket)
             : (null, Unauthorized);
@@ -74,7 +77,7 @@ internal sealed class HttpLogins(
                 service.AcceptTicket is null ? null : Negotiate,
                 $"{Basic} {Realm}, charset=\"UTF-8\"",
                 bearer is not null ? $"{Bearer} {Realm}, error=\"invalid_token\""
-                    : providers.IssuesTokens ? $"{Bearer} {Realm}" : null,
+                    : TakesTokens ? $"{Bearer} {Realm}" : null,
             ];
             http.Response.Headers.WWWAuthenticate = challenges.OfType<string>().ToArray();
         }
@@ -118,14 +121,14 @@ internal sealed class HttpLogins(
         && (last.User.AppPassword is not { } number || now.AppPasswords.Any(device => device.Number == number))
             ? last.User with { SwitchedOff = now.SwitchedOff } : null;
 
-    private async ValueTask<(SaslIdentity?, LoginRefusal?)> BasicAsync(
-        HttpContext http, string header, byte[] credentials)
+    private async ValueTask<(SaslIdentity?, LoginRefusal?)> PasswordAsync(
+        HttpContext http, string scheme, byte[] credentials)
     {
         // Older clients ignore the charset parameter and send ISO-8859-1 (RFC 7617 Appendix B.2).
         var text = (Utf8.IsValid(credentials) ? Encoding.UTF8 : Encoding.Latin1).GetString(credentials);
         if (text.Split(':', 2) is not [{ Length: > 0 } name, { Length: > 0 } password] || text.Contains('\0'))
         {
-            service.CountLogin(Basic, "malformed");
+            service.CountLogin(scheme, "malformed");
             return (null, Unauthorized);
         }
 
@@ -144,10 +147,11 @@ internal sealed class HttpLogins(
         var answer = await verifier.CheckAsync(new("", name, password), CancellationToken.None);
         if (answer is SaslAnswer.PasswordAccepted { Identity: var user } && account?.Id == user.Account)
         {
+            var header = http.Request.Headers.Authorization.ToString();
             ItemsOf(http)?[this] = new Login(header, ClientOf(http), user, account, time.GetTimestamp());
         }
 
-        return await ConcludeAsync(http, Basic, name, verdict, answer);
+        return await ConcludeAsync(http, scheme, name, verdict, answer);
     }
 
     private async ValueTask<(SaslIdentity?, LoginRefusal?)> BearerAsync(HttpContext http, string header, string token)

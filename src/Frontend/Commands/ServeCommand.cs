@@ -64,17 +64,27 @@ internal static class ServeCommand
     }
 
     private static MailClusterOptions Adjust(MailClusterOptions options, ServeRequest request) =>
-        PortOffset.Apply(WithConsole(WithImap(options, request.Demo), request.Demo), request.PortOffset);
+        PortOffset.Apply(request.Demo ? WithConsole(WithJmap(WithImap(options))) : options, request.PortOffset);
+
+    /// <summary>The demo serves JMAP unless it is turned off. Only the demo's own listener needs no TLS.</summary>
+    private static MailClusterOptions WithJmap(MailClusterOptions options) => options with
+    {
+        Jmap = options.Jmap with
+        {
+            Enabled = options.Jmap.Enabled || !options.Jmap.IsEnabledSet,
+            AllowPlainHttp = options.Jmap.AllowPlainHttp || options.Web.Bindings.IsEmpty,
+        },
+    };
 
     /// <summary>The demo opens a web listener on loopback too, unless one is configured.</summary>
-    private static MailClusterOptions WithConsole(MailClusterOptions options, bool isDemo) =>
-        isDemo && options.Web.Bindings.IsEmpty
+    private static MailClusterOptions WithConsole(MailClusterOptions options) =>
+        options.Web.Bindings.IsEmpty
             ? options with { Web = options.Web with { Bindings = [DemoConsole.Binding] } }
             : options;
 
     /// <summary>The demo opens IMAP listeners too, unless some are configured.</summary>
-    private static MailClusterOptions WithImap(MailClusterOptions options, bool isDemo) =>
-        isDemo && options.Imap.Bindings.IsEmpty
+    private static MailClusterOptions WithImap(MailClusterOptions options) =>
+        options.Imap.Bindings.IsEmpty
             ? options with { Imap = options.Imap with { Bindings = ImapOptions.DemoBindings } } : options;
 
     private static async Task<int> RunAsync(

@@ -7,6 +7,8 @@ internal sealed record JmapOptions
 {
     public bool Enabled { get; init; }
 
+    public bool IsEnabledSet { get; init; }
+
     public bool AllowPlainHttp { get; init; }
 
     public ImmutableArray<string> AllowedOrigins { get; init; } = [];
@@ -24,6 +26,7 @@ internal sealed record JmapOptions
             Enabled = reader.Flag("Enabled", preset.Enabled,
                 "Serves JMAP at /.well-known/jmap and under /jmap/ on the listeners of Web.Bindings. Set it on all "
                 + "nodes."),
+            IsEnabledSet = reader.IsSet("Enabled"),
             AllowPlainHttp = reader.Flag("AllowPlainHttp", preset.AllowPlainHttp,
                 "Accepts logins on requests that are not known to have used HTTPS. Set it only for tests."),
             AllowedOrigins = ReadOrigins(reader),

@@ -298,6 +298,7 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
                 Why = "Optional. Mail clients use it to find the server"
                     + (service.Name == AutodiscoverService ? "."
                         : service.Name is "caldavs" or "carddavs" ? " for calendars and contacts (RFC 6764)."
+                        : service.Name == "jmap" ? " for JMAP (RFC 8620)."
                         : " (RFC 6186)."),
             };
         }

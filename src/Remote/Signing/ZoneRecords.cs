@@ -28,6 +28,7 @@ internal static class ZoneRecords
         (_, "_pop3" or "_pop3s") => "POP3 setup",
         (_, "_caldavs") => "Calendar setup",
         (_, "_carddavs") => "Contacts setup",
+        (_, "_jmap") => "JMAP setup",
         _ => "SMTP setup",
     };
 

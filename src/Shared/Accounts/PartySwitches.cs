@@ -10,8 +10,14 @@ internal readonly record struct SwitchValues(UserSwitches On, UserSwitches Off, 
     public SwitchValues With(UserSwitches one, bool? isOn) =>
         new(isOn == true ? On | one : On & ~one, isOn == false ? Off | one : Off & ~one, OffByDefault);
 
+    /// <summary>
+    /// JMAP is off by default where IMAP is off, so that it opens no mailbox that was closed before JMAP existed.
+    /// </summary>
+    public bool IsOffByDefault(UserSwitches one) => OffByDefault.HasFlag(one)
+        || (one == UserSwitches.Jmap && !(SettingOf(UserSwitches.Imap) ?? !IsOffByDefault(UserSwitches.Imap)));
+
     public PartyValue ValueOf(Party party, UserSwitches one) => Parties.Strictest(
-        new(party, LimitLevel.Tenant, OffByDefault.HasFlag(one) ? 0 : null),
+        new(party, LimitLevel.Tenant, IsOffByDefault(one) ? 0 : null),
         new(party, LimitLevel.Mailbox, SettingOf(one) is { } isOn ? isOn ? 1 : 0 : null));
 }
 

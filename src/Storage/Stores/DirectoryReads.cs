@@ -44,7 +44,7 @@ internal static class DirectoryReads
         + "a.has_second_factor, t.requires_second_factor, "
         + "(SELECT a.directory_key FROM tenant_directory y WHERE a.directory_key IS NOT NULL AND y.tenant = a.tenant), "
         + "a.directory_no_login, a.display_name, a.must_change_password, a.contained, "
-        + $"{SwitchSql.OfAccount}, "
+        + $"{SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}, "
         + "(SELECT m.state FROM user_move m WHERE m.mailbox = a.id), a.is_shared, a.is_master, a.copies_sent, "
         + "a.provider_subject, (SELECT p.is_required FROM login_provider p WHERE p.tenant = a.tenant), "
         + "coalesce(a.permanent_id, a.id), a.void_before, a.language, t.language, "

@@ -23,6 +23,11 @@ internal static class SwitchSql
     public const string OfAccount = "(a.switches_off | (t.switches_off & (~a.switches_on)) "
         + $"| a.host_switches_off | ({HostDefault} & (~a.host_switches_on)))";
 
+    /// <summary>The bit of JMAP, if it is off with IMAP for the account "a" of the tenant "t".</summary>
+    public const string JmapWithImap =
+        "(((((a.switches_off | (t.switches_off & (~a.switches_on))) & 1) * 512) & (~a.switches_on)) "
+        + $"| ((((a.host_switches_off | ({HostDefault} & (~a.host_switches_on))) & 1) * 512) & (~a.host_switches_on)))";
+
     /// <summary>For the account "o", which may be removed.</summary>
     public const string OfOwner = "(o.switches_off | o.host_switches_off | coalesce((SELECT "
         + $"(t.switches_off & (~o.switches_on)) | ((t.host_switches_off | {UserPlanned}o.plan), {Planned})) "

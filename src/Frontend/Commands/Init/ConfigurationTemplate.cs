@@ -77,6 +77,7 @@ internal static class ConfigurationTemplate
                     { "Name": "web", "Endpoint": "{{any}}:443", "Tls": "Implicit" }
                   ]
                 },
+                "Jmap": { "Enabled": true },
                 // The admin API, health checks and metrics. Keep them on loopback: they do not use TLS.
                 "Http": { "Endpoint": "127.0.0.1:8080" }
               }

@@ -33,7 +33,8 @@ internal static class ShareSql
 
     /// <summary>The bits of the owner's AccountState. A test compares the states with MailboxRules.</summary>
     public const string OwnerState =
-        $"{SwitchSql.OfOwner} "
+        $"coalesce((SELECT {SwitchSql.OfAccount} | {SwitchSql.JmapWithImap} FROM account a "
+        + "JOIN tenant t ON t.id = abs(a.tenant) WHERE a.id = o.id), o.switches_off | o.host_switches_off) "
         + "+ CASE WHEN o.contained <> 0 THEN 65536 ELSE 0 END + CASE WHEN o.suspended THEN 131072 ELSE 0 END "
         + "+ CASE WHEN EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4)) "
         + $"THEN 262144 ELSE 0 END + 524288 * coalesce(({HostLockSql.UserIs}o.id), 0)";
