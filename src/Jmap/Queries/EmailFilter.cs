@@ -31,7 +31,7 @@ internal sealed record EmailFilter(
 
     private static readonly string[] Conditions =
     [
-        "inMailbox", "inMailboxOtherThan", "before", "after", "minSize", "maxSize", .. KeywordTests,
+        "inMailbox", "inMailboxOtherThan", "before", "after", "minSize", "maxSize", .. KeywordTests, "hasAttachment",
         "text", "body", "header", .. Fields,
     ];
 
@@ -92,6 +92,11 @@ internal sealed record EmailFilter(
             {
                 yield return OfKeyword(test, keyword);
             }
+        }
+
+        if (fields.Flag("hasAttachment") is { } wanted)
+        {
+            yield return new(EmailFacts.Structure, (scan, emails) => scan.SelectByAttachmentAsync(emails, wanted));
         }
 
         foreach (var keys in ReadTexts(fields).GroupBy(static key => key.Depth, static (_, all) => new SearchKey.And([.. all])))

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Sharing;
+using MailCluster.Jmap.Emails;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
@@ -10,7 +11,7 @@ namespace MailCluster.Jmap.Queries;
 /// <summary>Reads what the filter and the sort of one query need, under the limits of an IMAP search.</summary>
 /// <remarks>The methods throw <see cref="TimeoutException"/>.</remarks>
 internal sealed class EmailScan(
-    MailAccount account, FolderId? folder, SearchAnswers search, SearchDeadline deadline)
+    MailAccount account, FolderId? folder, SearchAnswers search, SearchDeadline deadline, EmailContents contents)
 {
     private const int ThreadsPerRead = 512;
 
@@ -31,6 +32,20 @@ internal sealed class EmailScan(
         var (table, _) = await search.FillAsync(
             new([]), ViewOf(emails), [.. fields.Distinct().Select(static one => new SortKey(one, false))]);
         return table.Columns.ToDictionary(static column => column.Field);
+    }
+
+    public async ValueTask<List<StoredEmail>> SelectByAttachmentAsync(List<StoredEmail> emails, bool wanted)
+    {
+        var selected = new List<StoredEmail>();
+        foreach (var some in emails.Chunk(MessageCache.LookupMax / 4))
+        {
+            await TakeTurnAsync();
+            var have = await contents.HaveAttachmentsAsync(
+                Array.ConvertAll(some, static email => email.Message), CancellationToken.None);
+            selected.AddRange(some.Where((_, index) => have[index] == wanted));
+        }
+
+        return selected;
     }
 
     public async ValueTask<List<StoredEmail>> SelectByThreadAsync(

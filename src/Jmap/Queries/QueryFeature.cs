@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Emails;
 using MailCluster.Jmap.Mailboxes;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -7,7 +8,7 @@ using MailCluster.Shared;
 namespace MailCluster.Jmap.Queries;
 
 /// <summary>Email/query and Email/queryChanges (RFC 8621 §4.4 and §4.5).</summary>
-internal sealed class QueryFeature(MessageSearch search, IMailStore store, TimeProvider time)
+internal sealed class QueryFeature(MessageSearch search, IMailStore store, EmailContents contents, TimeProvider time)
     : JmapFeature
 {
     /// <summary>After more changes than this, a new query is cheaper for both sides.</summary>
@@ -132,7 +133,7 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, TimeP
         var answers = new SearchAnswers(search, store.Tenants, account.Owner, deadline);
         try
         {
-            return await answer(asked, query, new(account, query.Folder, answers, deadline));
+            return await answer(asked, query, new(account, query.Folder, answers, deadline, contents));
         }
         catch (TimeoutException)
         {
