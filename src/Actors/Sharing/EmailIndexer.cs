@@ -12,12 +12,12 @@ namespace MailCluster.Actors.Sharing;
 /// </summary>
 internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys)
 {
+    /// <summary>Changes can be calculated across about this many moves and removals of a mailbox.</summary>
+    private const int GoneRowsMax = 20_000;
+
     private readonly KeyedSlots<MailboxId> _turns = new(1);
 
     public IEmailIndexStore Store => store;
-
-    /// <summary>Changes can be calculated across about this many moves and removals of a mailbox.</summary>
-    public int GoneRowsMax { get; init; } = 20_000;
 
     /// <summary>Returns a later snapshot that is fully indexed, or null if the mailbox is gone.</summary>
     /// <param name="stop">The finished steps are kept, so the next request continues.</param>
@@ -25,7 +25,7 @@ internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKey
         SaslIdentity reader, MailboxId owner, AccountHead head, CancellationToken stop) =>
         _turns.RunAsync(owner, () => RunStepsAsync(reader, owner, head, stop), stop);
 
-    /// <summary>Thread ids are random, because a counter would reveal the mail in folders that are not shared.</summary>
+    /// <summary>Thread ids are random, because a counter would reveal the mail in hidden folders.</summary>
     private static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) | 1;
 
     private async Task<AccountSnapshot?> RunStepsAsync(
@@ -73,7 +73,6 @@ internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKey
 
     private async Task ThreadAsync(TenantId tenant, MailboxId owner, IndexStep step)
     {
-        step.Know(step.Bodies.Any() ? await store.ListRelatedAsync(owner, step.Bodies) : []);
         if (step.Unthreaded.ToArray() is [_, ..] messages)
         {
             var keys = await threadKeys.ReadAsync(tenant, messages);

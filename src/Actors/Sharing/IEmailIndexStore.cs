@@ -29,9 +29,6 @@ internal interface IEmailIndexStore
     ValueTask<(AccountSnapshot? Account, IndexDelta Delta)> ReadDeltaAsync(
         AccountId reader, MailboxId owner, AccountHead head);
 
-    /// <summary>Returns all rows of the threads that have one of the bodies.</summary>
-    ValueTask<ImmutableArray<IndexedRow>> ListRelatedAsync(MailboxId owner, IEnumerable<BodyId> bodies);
-
     /// <summary>Returns the thread of each known key, and all rows of those threads.</summary>
     ValueTask<(Dictionary<long, long> Links, ImmutableArray<IndexedRow> Rows)> FindLinksAsync(
         MailboxId owner, long[] keys);

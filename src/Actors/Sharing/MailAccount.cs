@@ -7,8 +7,8 @@ using MailCluster.Shared.Sharing;
 namespace MailCluster.Actors.Sharing;
 
 /// <summary>
-/// A mailbox as one caller may see it during one JMAP request. No Email, thread, count or state of it depends on a
-/// folder that the caller may not read (RFC 8621 §9.5). <see cref="MailboxAccess"/> opens it.
+/// A mailbox as one caller may see it during one JMAP request. Its Emails, threads, counts and states leave out the
+/// folders that the caller may not read (RFC 8621 §9.5). <see cref="MailboxAccess"/> opens it.
 /// </summary>
 internal sealed class MailAccount
 {

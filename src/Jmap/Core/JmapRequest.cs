@@ -7,7 +7,8 @@ using MailCluster.Shared.Sharing;
 namespace MailCluster.Jmap.Core;
 
 /// <summary>One HTTP request of a user who has logged in. What it caches is read again by the next request.</summary>
-internal sealed class JmapRequest(HttpContext http, SaslIdentity user, AccessDependencies services, EmailIndexer indexer)
+internal sealed class JmapRequest(
+    HttpContext http, SaslIdentity user, AccessDependencies services, EmailIndexer indexer)
 {
     /// <summary>Bounds what result references and body values multiply (invariant I8).</summary>
     private const long ResponseBytesMax = 96 << 20;

@@ -29,13 +29,14 @@ internal readonly record struct ChangeRange(long Since, long Until, long After)
             long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
     }
 
-    /// <param name="changes">In the order of their ids. There must be more than the maximum unless they are all.</param>
+    /// <param name="changes">Either all changes or more than the maximum, in the order of their ids.</param>
     /// <param name="type">The letter of the ids.</param>
     public JsonObject Respond(ChangesCall call, List<Change> changes, char type, string scope, string currentState)
     {
         var state = changes.Count > call.MaxChanges
             ? $"{scope}-{Since}-{Until}-{changes[call.MaxChanges - 1].Id}" : $"{scope}-{Until}";
-        var ids = changes.Take(call.MaxChanges).ToLookup(static one => (one.Was, one.Is), one => Ids.Format(type, one.Id));
+        var ids = changes.Take(call.MaxChanges)
+            .ToLookup(static one => (one.Was, one.Is), one => Ids.Format(type, one.Id));
         return call.Respond(state, ids[(false, true)], ids[(true, true)], ids[(true, false)], state != currentState);
     }
 }

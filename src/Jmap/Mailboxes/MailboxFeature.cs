@@ -144,7 +144,10 @@ internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
         var existed = history.List(withCounts: false).ToDictionary(static one => one.Id, static one => one.Was);
         foreach (var folder in account.Folders.OrderBy(static folder => folder.Row.Name.Length))
         {
-            _ = folder.Parent is { } parent && existed.ContainsKey(parent.Value) && existed.TryAdd(folder.Id.Value, true);
+            if (folder.Parent is { } parent && existed.ContainsKey(parent.Value))
+            {
+                _ = existed.TryAdd(folder.Id.Value, true);
+            }
         }
 
         var results = query.Run(account);

@@ -24,6 +24,9 @@ internal enum EmailFacts
 internal sealed record EmailFilter(
     EmailFacts Needs, Func<EmailScan, List<StoredEmail>, ValueTask<List<StoredEmail>>> SelectAsync)
 {
+    /// <summary>With the limit on conditions, it bounds the memory of a filter (invariant I8).</summary>
+    private const int WordsMax = 64;
+
     private static readonly string[] Fields = ["from", "to", "cc", "bcc", "subject"];
 
     private static readonly string[] KeywordTests =
@@ -44,7 +47,8 @@ internal sealed record EmailFilter(
     /// <summary>Returns a folder that all results are in, if there is one, and the rest of the filter.</summary>
     public static (FolderId? Folder, EmailFilter Filter) Read(JmapCall call, QueryTerms terms)
     {
-        var parts = All([terms.ReadFilter(Conditions, fields => All(ReadCondition(call.Request, fields)), Combine)]).Parts!;
+        var whole = terms.ReadFilter(Conditions, fields => All(ReadCondition(call.Request, fields)), Combine);
+        var parts = whole.Parts ?? [whole];
         var folder = Array.Find(parts, static part => part.Folder is not null)?.Folder;
         return (folder, All(parts.Where(part => folder is null || part.Folder != folder)));
     }
@@ -99,7 +103,8 @@ internal sealed record EmailFilter(
             yield return new(EmailFacts.Structure, (scan, emails) => scan.SelectByAttachmentAsync(emails, wanted));
         }
 
-        foreach (var keys in ReadTexts(fields).GroupBy(static key => key.Depth, static (_, all) => new SearchKey.And([.. all])))
+        foreach (var keys in ReadTexts(fields)
+            .GroupBy(static key => key.Depth, static (_, all) => new SearchKey.And([.. all])))
         {
             var needs = keys.Depth == SearchDepth.Body ? EmailFacts.Body : EmailFacts.Header;
             yield return new(needs, (scan, emails) => scan.SearchAsync(emails, keys));
@@ -117,7 +122,8 @@ internal sealed record EmailFilter(
         ];
         if (fields.Texts("header") is [{ Length: > 0 and <= SearchWords.LengthMax } header, .. { Length: <= 1 } value])
         {
-            keys.AddRange(Words("header", value.FirstOrDefault()).DefaultIfEmpty("").Select(one => InField(header, one)));
+            keys.AddRange(
+                Words("header", value.FirstOrDefault()).DefaultIfEmpty("").Select(one => InField(header, one)));
         }
         else if (fields.Node("header") is not null)
         {
@@ -132,9 +138,9 @@ internal sealed record EmailFilter(
 
         IEnumerable<string> Words(string name, string? text)
         {
-            if (text?.Length > SearchWords.LengthMax)
+            if (text?.Length > SearchWords.LengthMax || SearchWords.Split(text ?? "").Skip(WordsMax).Any())
             {
-                fields.Refuse(name, $"can have at most {SearchWords.LengthMax} characters");
+                fields.Refuse(name, $"can have at most {WordsMax} words and {SearchWords.LengthMax} characters");
                 return [];
             }
 
@@ -159,7 +165,8 @@ internal sealed record EmailFilter(
     /// <summary>The cheap parts run first, so that fewer messages are read.</summary>
     private static EmailFilter All(IEnumerable<EmailFilter> filters)
     {
-        EmailFilter[] parts = [.. filters.SelectMany(static one => one.Parts ?? [one]).OrderBy(static one => one.Needs)];
+        EmailFilter[] parts =
+            [.. filters.SelectMany(static one => one.Parts ?? [one]).OrderBy(static one => one.Needs)];
         return new(parts.Aggregate(EmailFacts.None, static (all, one) => all | one.Needs), RunAsync) { Parts = parts };
 
         async ValueTask<List<StoredEmail>> RunAsync(EmailScan scan, List<StoredEmail> emails)

@@ -48,7 +48,8 @@ internal sealed class EmailSort
         var order = Enumerable.Range(0, emails.Count).OrderBy(static _ => 0);
         foreach (var (by, test) in _keys)
         {
-            var matching = (test is null ? [] : await test.SelectAsync(scan, emails)).Select(static one => one.Id).ToHashSet();
+            var matching = (test is null ? [] : await test.SelectAsync(scan, emails))
+                .Select(static one => one.Id).ToHashSet();
             order = test is null
                 ? order.CreateOrderedEnumerable(
                     static at => at, Comparer<int>.Create(columns[Fields[by.Property]].Compare), !by.IsAscending)

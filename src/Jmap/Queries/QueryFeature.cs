@@ -24,7 +24,8 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
     {
         var (total, anchor, hits) = (query.FindTotal(scan.Account), Ids.Email(asked.Anchor), new List<Hit>());
         var needsAll = asked.CalculateTotal && total is null;
-        var end = needsAll || asked.Anchor is not null || asked.Position < 0 ? int.MaxValue : asked.Position + asked.Limit;
+        var end = needsAll || asked.Anchor is not null || asked.Position < 0
+            ? int.MaxValue : asked.Position + asked.Limit;
         await foreach (var hit in query.RunAsync(scan, anchor is null ? end : 4 * asked.Limit))
         {
             end = hit.Id == anchor && !needsAll ? Math.Max(hits.Count + asked.AnchorOffset, 0) + asked.Limit : end;
@@ -49,7 +50,8 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
             return JmapError.CannotCalculateChanges;
         }
 
-        var isImmutable = query is { Folder: null, UsesKeywords: false, Collapses: false } && !query.Uses(EmailFacts.Folders);
+        var isImmutable = query is { Folder: null, UsesKeywords: false, Collapses: false }
+            && !query.Uses(EmailFacts.Folders);
         var upTo = isImmutable ? Ids.Email(asked.UpToId) : null;
         var (total, count, added, last) = (query.FindTotal(account), 0, new List<(string, int)>(), (Hit?)null);
         var pending = touched.Values.Where(static one => one.Is).Select(one => KeyOf(one.Hit)).ToHashSet();

@@ -29,7 +29,8 @@ internal sealed class ThreadFeature : JmapFeature
         var account = await call.OpenAccountAsync();
         var ids = get.Ids?.Select(static id => Ids.Parse('T', id)).OfType<long>().ToList()
             ?? await account.ListAsync(null, isAscending: false, max)
-                .SelectMany(static page => page.Select(static row => row.Thread)).Distinct().Take(max + 1).ToListAsync();
+                .SelectMany(static page => page.Select(static row => row.Thread)).Distinct().Take(max + 1)
+                .ToListAsync();
         if (ids.Count > max)
         {
             return JmapError.TooManyObjects(max);
@@ -84,7 +85,7 @@ internal sealed class ThreadFeature : JmapFeature
     private static Change Compare(IGrouping<long, IndexedRow> rows, ChangeRange range) =>
         new(rows.Key, rows.Any(row => row.ExistedAt(range.Since)), rows.Any(row => row.ExistedAt(range.Until)));
 
-    /// <summary>A move does not update a thread. A message that had \Deleted for a while has two rows, and does.</summary>
+    /// <summary>A move does not update a thread. A temporary \Deleted does, and leaves two rows.</summary>
     private static bool HasOtherEmails(IEnumerable<IndexedRow> thread, ChangeRange range) =>
         thread.Where(row => row.Gone == 0 || row.Gone > range.Since).GroupBy(static row => row.Body.Value).Any(rows =>
             Compare(rows, range) is not { Was: true, Is: true }

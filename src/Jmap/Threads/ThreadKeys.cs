@@ -37,7 +37,8 @@ internal sealed class ThreadKeys(MessageSearch search, TimeProvider time) : IThr
     {
         var (_, _, subject, _, own, references) = MessageOrder.Summary(message, 0, text);
         var letters = string.Concat(subject.Where(static letter => !char.IsWhiteSpace(letter)));
-        string?[] ids = [own, .. MessageOrder.MessageIds(text.FirstRaw("In-Reply-To")).Take(4), .. references.Reverse()];
+        string?[] ids =
+            [own, .. MessageOrder.MessageIds(text.FirstRaw("In-Reply-To")).Take(4), .. references.Reverse()];
         return [.. ids.OfType<string>().Distinct().Select(id => (message.Body, EmailIndex.Hash($"{letters} {id}")))];
     }
 }

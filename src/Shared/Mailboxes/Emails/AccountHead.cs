@@ -19,7 +19,7 @@ internal sealed record AccountFolder(
 
     public bool MayRead => Rights.Has(AccessRights.Reader);
 
-    /// <summary>An FNV-1a hash of the properties. Changes of folders have no MODSEQ, so the index compares it.</summary>
+    /// <summary>An FNV-1a hash of the properties. Their changes have no MODSEQ, so the index compares it.</summary>
     public long Fingerprint()
     {
         var hash = 0xcbf29ce484222325;

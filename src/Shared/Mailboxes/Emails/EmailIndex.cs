@@ -24,7 +24,8 @@ internal sealed record EmailIndex(
         SHA256.HashData(Encoding.UTF8.GetBytes(FormattableString.Invariant(text))));
 
     /// <summary>Makes the next steps compare all messages with the index. Threads and states remain valid.</summary>
-    public EmailIndex Rescan(AccountHead head) => this with { ModSeq = head.ModSeq, LastNumber = 0, IsComplete = false };
+    public EmailIndex Rescan(AccountHead head) =>
+        this with { ModSeq = head.ModSeq, LastNumber = 0, IsComplete = false };
 }
 
 /// <summary>The time during which JMAP could see one message. The last three values are MODSEQs.</summary>

@@ -10,9 +10,11 @@ namespace MailCluster.Shared.Mailboxes.Emails;
 /// <param name="Flagged">The messages whose flags have changed, by MODSEQ.</param>
 /// <param name="Removed">The tombstones by MODSEQ, each with its row if the message was indexed.</param>
 /// <param name="Orphans">The rows in deleted folders.</param>
+/// <param name="Related">All rows of the threads that the other lists touch.</param>
 internal sealed record IndexDelta(
     ImmutableArray<EmailRow> Next, ImmutableArray<IndexedRow> NextIndexed, ImmutableArray<EmailRow> Flagged,
-    ImmutableArray<(long ModSeq, IndexedRow? Row)> Removed, ImmutableArray<IndexedRow> Orphans)
+    ImmutableArray<(long ModSeq, IndexedRow? Row)> Removed, ImmutableArray<IndexedRow> Orphans,
+    ImmutableArray<IndexedRow> Related)
 {
     /// <summary>The limit of each list. It is above the 1,000 messages that share a MODSEQ (decision 42).</summary>
     public const int RowsMax = 1024;
@@ -51,11 +53,12 @@ internal sealed class IndexStep
             EndOf(delta.Flagged, static row => row.Message.ModSeq.Value - 1),
             EndOf(delta.Removed, static tombstone => tombstone.ModSeq - 1));
         var next = delta.Next.RemoveAll(row => row.Message.Number.Value > lastNumber);
+        var flagged = delta.Flagged.Where(row => row.Message.ModSeq.Value <= lastModSeq);
         var numbers = next.Select(static row => row.Message.Number.Value).ToHashSet();
         _head = head;
         _present = head.Folders.Folders.ToDictionary(static folder => folder.Id);
         _folders = index.Folders.ToDictionary(static folder => folder.Id);
-        _messages = [.. delta.Flagged.Where(row => row.Message.Number.Value <= index.LastNumber), .. next];
+        _messages = [.. flagged.Where(row => row.Message.Number.Value <= index.LastNumber), .. next];
         _removed =
         [
             .. delta.Removed.Select(static tombstone => tombstone.Row).OfType<IndexedRow>(), .. delta.Orphans,
@@ -69,13 +72,10 @@ internal sealed class IndexStep
             IsComplete = Math.Min(lastNumber, lastModSeq) == long.MaxValue,
         };
         _index = lastModSeq <= index.ModSeq ? _index.Rescan(head) : _index;
+        Know(delta.Related);
     }
 
-    /// <summary>The rows of these bodies' threads must be passed to <see cref="Know"/>.</summary>
-    public IEnumerable<BodyId> Bodies =>
-        _messages.Select(static row => row.Message.Body).Union(_removed.Select(static row => row.Body));
-
-    /// <summary>The messages that must then be passed to <see cref="Thread"/>.</summary>
+    /// <summary>The messages that must be passed to <see cref="Thread"/>.</summary>
     public IEnumerable<FolderMessage> Unthreaded => _messages.Where(IsVisible).Select(static row => row.Message)
         .Where(message => !_threads.ContainsKey(message.Body)).DistinctBy(static message => message.Body);
 
@@ -97,7 +97,7 @@ internal sealed class IndexStep
         }
     }
 
-    /// <summary>A message joins the first thread with room that has one of its keys. Threads are never merged.</summary>
+    /// <summary>A message joins the first thread with room that has one of its keys. Threads never merge.</summary>
     /// <param name="links">The stored links of the keys. The rows of their threads must be known.</param>
     public void Thread(ILookup<BodyId, long> keys, Dictionary<long, long> links, Func<long> newThread)
     {

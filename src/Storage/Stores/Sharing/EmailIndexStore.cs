@@ -18,20 +18,33 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         "r.number, r.folder, r.uid, r.body, r.thread, r.received, r.flags, r.created, r.changed, r.gone";
 
     private const string Rows = $"SELECT {Columns} FROM email_row r WHERE ";
-    private const string Messages = $"SELECT {FolderStore.MessageColumns}, folder FROM message WHERE mailbox = $1 ";
     private const string Key = "mailbox, uid, folder, number, created";
     private const string Links = "FROM thread_link WHERE hash = ANY ($2) AND mailbox + 0 = $1";
     private const string InFolders = "($2 = 1 OR folder + 0 = ANY ($3))";
 
-    private const string Tombstones =
-        $"SELECT {Columns}, t.modseq FROM (SELECT * FROM tombstone WHERE mailbox = $1 AND modseq > $2 "
-        + "ORDER BY modseq LIMIT $3) t LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid "
+    // The lists of an IndexDelta. $2 is the limit, and $3 says where each begins.
+    private const string Messages = $"SELECT {FolderStore.MessageColumns}, folder FROM message WHERE mailbox = $1 ";
+    private const string Next = Messages + "AND number > $3 ORDER BY number LIMIT $2";
+    private const string Flagged = Messages + "AND changed > $3 ORDER BY changed LIMIT $2";
+
+    private const string NextIndexed =
+        Rows + "mailbox = $1 AND number > $3 AND gone = 0 AND body > 0 ORDER BY number LIMIT $2";
+
+    private const string Orphans =
+        Rows + "mailbox = $1 AND folder = $3 AND gone = 0 AND number > 0 ORDER BY received, body LIMIT $2";
+
+    private const string Removed =
+        $"SELECT {Columns}, t.modseq FROM (SELECT * FROM tombstone WHERE mailbox = $1 AND modseq > $3 "
+        + "ORDER BY modseq LIMIT $2) t LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid "
         + "AND r.folder = t.folder AND r.gone = 0";
+
+    private const string ThreadOfBody =
+        "(SELECT thread FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1)";
 
     /// <summary>8 is \Deleted. The messages of an unfinished COPY are left out too.</summary>
     private const string Emails =
-        $"SELECT {FolderStore.MessageColumns}, folder, (SELECT thread FROM email_row r WHERE r.body = m.body "
-        + "AND r.mailbox + 0 = $1 LIMIT 1) FROM message m WHERE mailbox + 0 = $1 AND flags & 8 = 0 "
+        $"SELECT {FolderStore.MessageColumns}, folder, {ThreadOfBody} FROM message m "
+        + "WHERE mailbox + 0 = $1 AND flags & 8 = 0 "
         + "AND (NOT EXISTS (SELECT 1 FROM unfinished_copy WHERE mailbox = $1) OR uid < "
         + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = m.folder)) ";
 
@@ -55,6 +68,13 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         "DELETE FROM thread_link WHERE mailbox = $1 AND thread = ANY ($2) "
         + "AND NOT EXISTS (SELECT 1 FROM email_row r WHERE r.thread = thread_link.thread AND r.mailbox + 0 = $1)";
 
+    /// <summary>Repeats the five lists and their parameters, which saves a round trip.</summary>
+    private static readonly string s_related =
+        Rows + "mailbox + 0 = $1 AND thread IN (" + string.Join(
+            " UNION ",
+            ((string[])[Next, NextIndexed, Flagged, Removed, Orphans]).Select(static (list, index) =>
+                $"SELECT {ThreadOfBody} FROM ({SqlParameters.Shift(list, 3 * index)}) m")) + ")";
+
     public async ValueTask<AccountSnapshot?> ReadAsync(AccountId reader, MailboxId owner)
     {
         var account = new AccountHeadLookup(reader, owner);
@@ -65,33 +85,25 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
     public async ValueTask<(AccountSnapshot? Account, IndexDelta Delta)> ReadDeltaAsync(
         AccountId reader, MailboxId owner, AccountHead head)
     {
-        object[] byNumber = [owner.Value, head.Index.LastNumber, IndexDelta.RowsMax];
-        object[] byModSeq = [owner.Value, head.Index.ModSeq, IndexDelta.RowsMax];
+        object[] byNumber = [owner.Value, IndexDelta.RowsMax, head.Index.LastNumber];
+        object[] byModSeq = [owner.Value, IndexDelta.RowsMax, head.Index.ModSeq];
         var deleted = head.Index.Folders.Where(static folder => folder.Rows > 0).Select(static folder => folder.Id)
             .Except(head.Folders.Folders.Select(static folder => folder.Id)).FirstOrDefault();
         var account = new AccountHeadLookup(reader, owner);
-        var next = MessagesOf(Messages + "AND number > $2 ORDER BY number LIMIT $3", byNumber);
-        var flagged = MessagesOf(Messages + "AND changed > $2 ORDER BY changed LIMIT $3", byModSeq);
-        var indexed = RowsOf(
-            Rows + "mailbox = $1 AND number > $2 AND gone = 0 AND body > 0 ORDER BY number LIMIT $3", byNumber);
-        var orphans = RowsOf(
-            Rows + "mailbox = $1 AND folder = $2 AND gone = 0 AND number > 0 ORDER BY received LIMIT $3", owner.Value,
-            (long)deleted.Value, deleted == default ? 0 : IndexDelta.RowsMax);
+        var (next, indexed) = (MessagesOf(Next, byNumber), RowsOf(NextIndexed, byNumber));
+        var flagged = MessagesOf(Flagged, byModSeq);
+        object[] byFolder = [owner.Value, IndexDelta.RowsMax, (long)deleted.Value];
+        var orphans = RowsOf(Orphans, byFolder);
+        var related = RowsOf(s_related, [.. byNumber, .. byNumber, .. byModSeq, .. byModSeq, .. byFolder]);
         var removed = new SqlLookup<(long, IndexedRow?)>(
-            Tombstones, static row => (row.Number(10), row.IsNull(0) ? null : ReadRow(row)), byModSeq)
+            Removed, static row => (row.Number(10), row.IsNull(0) ? null : ReadRow(row)), byModSeq)
         {
             Columns = "nnnnnnnnnnn",
         };
-        await RunAsync(new CombinedLookup([.. account.Parts, next, flagged, indexed, orphans, removed]))
+        await RunAsync(new CombinedLookup([.. account.Parts, next, flagged, indexed, orphans, removed, related]))
             .ConfigureAwait(false);
-        return (account.Build(), new(next.Rows, indexed.Rows, flagged.Rows, removed.Rows, orphans.Rows));
+        return (account.Build(), new(next.Rows, indexed.Rows, flagged.Rows, removed.Rows, orphans.Rows, related.Rows));
     }
-
-    public ValueTask<ImmutableArray<IndexedRow>> ListRelatedAsync(MailboxId owner, IEnumerable<BodyId> bodies) =>
-        ListRowsAsync(
-            Rows + "mailbox + 0 = $1 AND thread IN "
-            + "(SELECT thread + 0 FROM email_row WHERE body = ANY ($2) AND mailbox + 0 = $1)",
-            owner.Value, bodies.Select(static body => body.Value).ToArray());
 
     public async ValueTask<(Dictionary<long, long> Links, ImmutableArray<IndexedRow> Rows)> FindLinksAsync(
         MailboxId owner, long[] keys)
@@ -195,7 +207,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
             + "ORDER BY 1 LIMIT $6)",
             owner.Value, folders is null ? 1 : 0, folders ?? [], page.Since, page.After, page.Limit);
         var indexed = new SqlLookup<IndexedFolder[]>(
-            "SELECT folders FROM email_index WHERE mailbox = $1", static row => ReadFolders(row.Octets(0)), owner.Value);
+            "SELECT folders FROM email_index WHERE mailbox = $1", static row => ReadFolders(row.Octets(0)),
+            owner.Value);
         await RunAsync(rows, indexed).ConfigureAwait(false);
         return (rows.Rows, indexed.Rows.FirstOrDefault() ?? []);
     }
