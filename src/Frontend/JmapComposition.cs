@@ -1,10 +1,13 @@
 using System.Runtime.CompilerServices;
 using MailCluster.Actors.Sharing;
+using MailCluster.Admin.Sessions;
 using MailCluster.Admin.Web;
 using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Jmap;
+using MailCluster.Jmap.Push;
 using MailCluster.Jmap.Threads;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores.Sharing;
@@ -18,7 +21,12 @@ internal static class JmapComposition
 
     public static void AddJmap(this IServiceCollection services, MailClusterOptions options)
     {
-        services.AddSingleton<JmapMetrics>();
+        services.AddSingleton<JmapMetrics>().AddSingleton<PushMetrics>().AddSingleton(static node =>
+        {
+            var streams = new HttpSessions(node.GetRequiredService<TimeProvider>());
+            node.GetRequiredService<NodeStatus>().DrainStarted += streams.Drain;
+            return streams;
+        });
         if (options.Jmap.Enabled)
         {
             AddServer(services, options);
@@ -41,6 +49,7 @@ internal static class JmapComposition
         services.AddSingleton<EmailIndexer>();
         services.AddSingleton(new WebArea(
             "jmap", static context => Array.Exists(Roots, context.Request.Path.StartsWithSegments), Build));
+        services.AddJobs<JmapFeatures>(static features => [features.GetRequiredService<PushSender>().CreateJob()]);
     }
 
     private static RequestDelegate Build(IServiceProvider node)

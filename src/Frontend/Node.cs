@@ -84,6 +84,7 @@ internal sealed class Node(
             app.Services.GetRequiredService<OutboundMail>(), app.Services.GetRequiredService<IRemoteTransport>(),
             app.Services.GetRequiredService<DavMetrics>(),
             app.Services.GetRequiredService<JmapMetrics>(),
+            app.Services.GetRequiredService<PushMetrics>(),
             app.Services.GetRequiredService<OriginMetrics>(), app.Services.GetRequiredService<WebMetrics>());
         _ = app.Services.GetRequiredService<PolicyMetrics>();
         _ = app.Services.GetRequiredService<LearningMetrics>();

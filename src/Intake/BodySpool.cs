@@ -104,6 +104,36 @@ internal sealed class BodySpool : IIncoming, IStagedMessage
     public BodySummary Summary =>
         new(_octets, _headers.HeaderOctets, _headers.ReceivedFields, _headers.LocalReceivedFields, _fault);
 
+    /// <summary>Creates the spool for a message that a client adds to a folder. It is stored unchanged.</summary>
+    public static BodySpool ForAppend(BodyStaging staging, long octetsMax, bool isBinary, int headOctetsMax) => new(
+        staging, [],
+        new SmtpTransaction(
+            "", "", SmtpPath.Null, isBinary ? SmtpBodyKind.BinaryMime : SmtpBodyKind.EightBitMime, SmtpUtf8: true, null,
+            [], octetsMax),
+        isDotStuffed: false, new HeaderScanner([]), headOctetsMax);
+
+    /// <summary>Receives the whole message of a spool from <see cref="ForAppend"/>.</summary>
+    /// <exception cref="StoreUnavailableException">The message could not be staged.</exception>
+    public async ValueTask ReadAsync(Stream content, CancellationToken cancellationToken)
+    {
+        using var buffer = MemoryPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
+        while (await content.ReadAsync(buffer.Memory, cancellationToken).ConfigureAwait(false) is > 0 and var length)
+        {
+            for (var rest = new ReadOnlySequence<byte>(buffer.Memory[..length]); !rest.IsEmpty;)
+            {
+                _ = Take(rest, out var taken);
+                rest = rest.Slice(taken);
+                await StoreAsync(isWhole: false).ConfigureAwait(false);
+            }
+        }
+
+        await FinishAsync().ConfigureAwait(false);
+        if (IsFaulty || _isDropping)
+        {
+            throw new StoreUnavailableException("A new message could not be staged.");
+        }
+    }
+
     /// <summary>Announces the size of the next BDAT chunk (RFC 3030 §2). DATA instead ends at CRLF.CRLF.</summary>
     public void ExpectChunk(long octets, bool isLast) => (_chunkLeft, _isLastChunk) = (octets, isLast);
 

@@ -6,7 +6,7 @@ namespace MailCluster.Jmap;
 /// Lists the features, and creates one instance of each class of this project that they need. The node does not
 /// register those classes, so that a node without JMAP never loads them.
 /// </summary>
-internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings) : IServiceProvider
+internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings) : IServiceProvider, IDisposable
 {
     private static readonly Type[] Types =
     [
@@ -17,6 +17,8 @@ internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings)
         typeof(Mailboxes.MailboxFeature),
         typeof(Threads.ThreadFeature),
         typeof(Queries.QueryFeature),
+        typeof(Changes.ChangeFeature),
+        typeof(Push.PushFeature),
     ];
 
     private readonly Dictionary<Type, object> _instances = new() { [typeof(JmapSettings)] = settings };
@@ -36,6 +38,14 @@ internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings)
             return serviceType == typeof(JmapFeatures) ? this
                 : _instances.GetValueOrDefault(serviceType) ?? node.GetService(serviceType)
                     ?? (_instances[serviceType] = ActivatorUtilities.CreateInstance(this, serviceType));
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_instances)
+        {
+            _instances.Values.OfType<IDisposable>().Reverse().ToList().ForEach(static one => one.Dispose());
         }
     }
 }

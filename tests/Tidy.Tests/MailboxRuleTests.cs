@@ -29,7 +29,7 @@ public sealed partial class MailboxRuleTests
         "text-index", "text-index-purge", "body-move", "vacuum", "counter-merge", "autovacuum-settings",
 
         // These only read mailboxes.
-        "junk-kept-mail", "junk-lesson-review",
+        "junk-kept-mail", "junk-lesson-review", "jmap-push",
 
         // These touch no mailbox. What they send passes the queue, which asks.
         "dkim-activation",

@@ -114,6 +114,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
     {
         MailboxChange.SetFlags set => WithLesson(SetFlags(set), set, now),
         MailboxChange.Remove remove => Remove(remove),
+        MailboxChange.Batch batch => Batch(batch, bodies, now),
         MailboxChange.Put put => WithLesson(Put(put, bodies, now), put, now),
         MailboxChange.Import import => Imports.Import(import, bodies, now),
         MailboxChange.EndImport end => Imports.End(end, now),
@@ -197,8 +198,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         return Removed(remove.Folder, remove.Numbers, modSeq) is { } removed
             ? new(
                 new MailboxChanged(ChangeOutcome.Done, modSeq),
-                [new StoreOperation.DeleteMessages(state.Mailbox, remove.Folder, remove.Numbers, modSeq)], removed,
-                    () => Grow(remove.Folder, -remove.Octets))
+                [new StoreOperation.DeleteMessages(
+                    state.Mailbox, remove.Folder, remove.Numbers, modSeq, remove.IsMove)],
+                removed, () => Grow(remove.Folder, -remove.Octets))
             : Conflict;
     }
 
@@ -208,8 +210,58 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         : numbers.All(number => state.Contains(number) && !state.IsLeaving(number))
             ? new MailboxEvent.MessagesRemoved(folder, numbers, modSeq) : null;
 
+    /// <summary>The state is updated only after the whole decision, so all parts get the same MODSEQ.</summary>
+    private FolderDecision Batch(
+        MailboxChange.Batch batch, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now)
+    {
+        List<StoreOperation> operations = [.. bodies];
+        List<FolderDecision> parts = [];
+        var (last, inInbox) = (state.LastNumber, 0u);
+        foreach (var change in batch.Changes)
+        {
+            var part = change switch
+            {
+                MailboxChange.Put put => WithLesson(Put(put, [], now, last, inInbox), put, now),
+                MailboxChange.DescribeFolder describe => Describe(describe, operations),
+                _ => Decide(change, [], now),
+            };
+            if (part.Operations.IsDefault)
+            {
+                return part;
+            }
+
+            parts.Add(part);
+            operations.AddRange(part.Operations);
+            foreach (var added in part.Operations.OfType<StoreOperation.InsertMessage>())
+            {
+                (last, inInbox) = (added.Number, inInbox + (added.Folder == FolderId.Inbox ? 1u : 0));
+            }
+        }
+
+        MailboxEvent[] events = [.. parts.Select(static part => part.Event).OfType<MailboxEvent>()];
+        return new(
+            new MailboxChanged(ChangeOutcome.Done, events is [] ? default : NextModSeq), [.. operations],
+            events is [] ? null : new MailboxEvent.Several([.. events, new MailboxEvent.Elsewhere(last, NextModSeq)]),
+            () => parts.ForEach(static part => part.Then?.Invoke()), parts.Exists(static part => part.IsCertain))
+        {
+            NeedsReload = parts.Exists(static part => part.NeedsReload),
+        };
+    }
+
+    /// <summary>A new special use may change which folder receives junk, so the mailbox is then loaded again.</summary>
+    private FolderDecision Describe(MailboxChange.DescribeFolder change, List<StoreOperation> before)
+    {
+        var folder = change.Folder == default
+            ? before.OfType<StoreOperation.InsertFolder>().Last().Folder : change.Folder;
+        return Of([new StoreOperation.DescribeFolder(state.Mailbox, folder, change.SpecialUse, change.SortOrder)])
+            with { NeedsReload = change.SpecialUse is not null };
+    }
+
+    /// <param name="last">The last message number that earlier parts of the same batch have assigned.</param>
+    /// <param name="inInbox">How many UIDs of INBOX they have assigned.</param>
     private FolderDecision Put(
-        MailboxChange.Put put, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now)
+        MailboxChange.Put put, ImmutableArray<StoreOperation.InsertBody> bodies, DateTimeOffset now,
+        MessageNumber? last = null, uint inInbox = 0)
     {
         var isInbox = put.Folder == FolderId.Inbox;
         if (folders.Find(put.Folder) is not { } folder)
@@ -217,7 +269,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
             return Conflict;
         }
 
-        var first = isInbox ? state.UidNext : folder.UidNext;
+        var first = isInbox ? new Uid(state.UidNext.Value + inInbox) : folder.UidNext;
         if (first.Value + (long)put.Messages.Length >= uint.MaxValue)
         {
             return Limit;
@@ -234,7 +286,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         operations.AddRange(put.Restored.Select(restored => RemovedMessage.Mark(state.Mailbox, restored)));
         var modSeq = NextModSeq;
         var events = ImmutableArray.CreateBuilder<MailboxEvent>(put.Messages.Length + 1);
-        var number = Insert(put, first, modSeq, now, operations, events);
+        var number = Insert(put, last ?? state.LastNumber, first, modSeq, now, operations, events);
         events.Add(new MailboxEvent.Elsewhere(number, modSeq));
         if (put.From is { } from)
         {
@@ -266,10 +318,9 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
 
     /// <returns>The last message number assigned.</returns>
     private MessageNumber Insert(
-        MailboxChange.Put put, Uid first, ModSeq modSeq, DateTimeOffset now,
+        MailboxChange.Put put, MessageNumber number, Uid first, ModSeq modSeq, DateTimeOffset now,
         ImmutableArray<StoreOperation>.Builder operations, ImmutableArray<MailboxEvent>.Builder events)
     {
-        var number = state.LastNumber;
         var more = new List<(string Keywords, MessageNumber Number)>();
         for (var i = 0; i < put.Messages.Length; i++)
         {

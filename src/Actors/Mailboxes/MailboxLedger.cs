@@ -24,6 +24,7 @@ internal sealed class MailboxLedger(
     IDeliveryParticipant participant)
 {
     private readonly PendingWrites _pending = new();
+    private LatestWrites _latest = new(state.ModSeq, state.ModSeq, state.ModSeq, FolderVersion: 0);
     private Deliver? _held;
     private LargeCopy? _copy;
     private bool _isCopyCommitting;
@@ -245,8 +246,19 @@ internal sealed class MailboxLedger(
             return true;
         }
 
+        _latest = _latest.Begin(now);
+        var isStale = change.Value is MailboxChange.Batch { Condition: { } condition }
+            && (_latest.Violate(condition) || _pending.Violate(condition));
+        if (!isStale && change.Value is MailboxChange.Batch { Changes.IsEmpty: true })
+        {
+            dependencies.Notifications.Notify(state.Mailbox, _latest.Any);
+            asker.Answer(new MailboxProtocol.Changed(new(ChangeOutcome.Done)));
+            return true;
+        }
+
         var keywords = folders.Keywords;
-        var decision = folders.Decide(change.Value, change.Bodies, now).WithReceipt(change.Key);
+        var decision = isStale ? new(new(ChangeOutcome.Conflict) { FolderVersion = _latest.FolderVersion })
+            : folders.Decide(change.Value, change.Bodies, now).WithReceipt(change.Key);
         if (decision.Operations.IsDefault)
         {
             folders.Undo(keywords);
@@ -268,12 +280,14 @@ internal sealed class MailboxLedger(
         }
 
         _mayHaveFreedKeywords |= change.Value is MailboxChange.Remove or MailboxChange.DeleteFolder
+            or MailboxChange.Batch
             or MailboxChange.SetFlags { Flags: { RemovesKeywords: true } or { KeywordsRemoved.IsEmpty: false } };
         var write = new PendingWrite(new CommitUnit(1), decision.Event, asker)
         {
             Reply = new MailboxProtocol.Changed(decision.Reply),
             Then = decision.Then,
             MayConflict = !decision.IsCertain,
+            Impact = decision.Operations.IsEmpty ? default : LatestWrites.ImpactOf(change.Value),
         };
         if (Contribute(write, decision.Operations.AsSpan()))
         {
@@ -282,6 +296,7 @@ internal sealed class MailboxLedger(
                 state.Apply(decision.Event);
             }
 
+            _latest = _latest.Queued(write);
             NeedsReload |= decision.NeedsReload;
             return true;
         }
@@ -457,6 +472,12 @@ internal sealed class MailboxLedger(
         {
             // Notify the listeners before replying, so that the caller sees its own change.
             dependencies.Notifications.Notify(state.Mailbox, write.Event.ModSeq);
+            _latest = _latest.Committed(write.Event.ModSeq, write.Impact);
+        }
+        else if (write.Impact != WriteImpact.Delivery)
+        {
+            // A change of folders may have no MODSEQ, but those who watch the whole mailbox must learn of it.
+            dependencies.Notifications.Notify(state.Mailbox, _latest.Any);
         }
 
         if (write.IsAnswered)

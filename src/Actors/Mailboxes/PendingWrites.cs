@@ -2,6 +2,7 @@ using Akka.Actor;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Actors.Mailboxes;
 
@@ -21,6 +22,9 @@ internal sealed class PendingWrites
     public bool IsOutOfOrder { get; private set; }
 
     public void Add(PendingWrite write) => _writes.Add(write);
+
+    public bool Violate(ChangeCondition condition) => _writes.Exists(
+        write => write?.Event?.ModSeq.Value > condition.Since.Value && write.Impact >= condition.Impact);
 
     /// <summary>Returns null if no delivery and no IMAP change of messages is pending.</summary>
     public PendingWrite? LastDeliveryOrChange() => _writes.FindLast(static write => write
@@ -120,6 +124,9 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
     public long? RearmBelow { get; init; }
 
     public bool IsNotice { get; init; }
+
+    public WriteImpact Impact { get; init; } =
+        @event is MailboxEvent.MessagesRemoved ? WriteImpact.Removal : WriteImpact.Delivery;
 
     /// <summary>True for a delivery whose folders a filter has chosen.</summary>
     public bool IsFiled { get; init; }

@@ -37,13 +37,17 @@ internal sealed class SplitChanges(
             MailboxChange.Put copy when copy.Messages.Length > _perCommit =>
                 send(mailbox, copy, bodies, options.DeleteDeadline + (TimePerCopy * copy.Messages.Length)),
             MailboxChange.DeleteFolder delete => DeleteAsync(mailbox, delete),
+            MailboxChange.Batch { Changes: [.., MailboxChange.DeleteFolder delete] } batch =>
+                DeleteAsync(mailbox, delete, batch),
             _ => send(mailbox, change, bodies, options.DeleteDeadline),
         };
 
     private ValueTask<MailboxChanged> RemoveAsync(MailboxId mailbox, MailboxChange.Remove remove) =>
         SendPartsAsync(mailbox, remove.Numbers.Length, remove.Part);
 
-    private async ValueTask<MailboxChanged> DeleteAsync(MailboxId mailbox, MailboxChange.DeleteFolder delete)
+    /// <param name="batch">The batch that ends with the deletion. Its condition is checked before any removal.</param>
+    private async ValueTask<MailboxChanged> DeleteAsync(
+        MailboxId mailbox, MailboxChange.DeleteFolder delete, MailboxChange.Batch? batch = null)
     {
         for (var attempt = 1; attempt <= AttemptsMax; attempt++)
         {
@@ -51,9 +55,17 @@ internal sealed class SplitChanges(
             if (counts.Messages <= _perCommit
                 || await store.LoadAsync(mailbox, delete.Folder, CancellationToken.None) is not { Count: > 0 } view)
             {
-                return await send(mailbox, delete, [], options.DeleteDeadline);
+                return await send(mailbox, batch ?? (MailboxChange)delete, [], options.DeleteDeadline);
             }
 
+            if (batch is { Condition: not null }
+                && await send(mailbox, batch with { Changes = [] }, [], options.DeleteDeadline)
+                    is { Outcome: not ChangeOutcome.Done } refused)
+            {
+                return refused;
+            }
+
+            batch = batch is null ? null : batch with { Condition = null };
             var emptied = await RemoveAsync(mailbox, MailboxChange.Remove.Of(delete.Folder, [.. view.Messages()]));
             if (emptied.Outcome is not (ChangeOutcome.Done or ChangeOutcome.Conflict))
             {

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -39,13 +41,12 @@ internal sealed partial class MailboxAccess
 
     /// <summary>Appends the staged messages, or copies or moves stored ones. The quota is the target's.</summary>
     /// <param name="target">That of the target folder.</param>
-    /// <param name="isFromSelected">The messages are in the selected folder, which may be in another mailbox.</param>
-    /// <param name="isToTrash">The messages are being deleted, which a full mailbox may do too.</param>
+    /// <param name="route">Set if the messages are in the selected folder, which may be in another mailbox.</param>
     public async ValueTask<Permitted<MailboxChanged>> PutAsync(
-        MailboxChange.Put put, FolderAccess? target, bool isFromSelected, bool isToTrash, LessonKind lesson)
+        MailboxChange.Put put, FolderAccess? target, (FolderRole From, FolderRow To)? route)
     {
         _selected?.RequireSynchronization();
-        var source = isFromSelected ? ConfirmedSelection() : null;
+        var source = route is null ? null : ConfirmedSelection();
         if (AccessRules.Restrict(put, RightsOf(target)) is not MailboxChange.Put allowed
             || (put.From is not null && !RightsOf(source).Has(AccessRules.Moving)))
         {
@@ -53,33 +54,17 @@ internal sealed partial class MailboxAccess
         }
 
         var (from, to) = (OwnerOf(source), OwnerOf(target));
-        if ((put.From is null || from != to) && !await HasRoomAsync(to, allowed, isToTrash))
+        var octets = put.From is null || from != to ? put.Messages.Sum(static message => (long)message.Octets) : 0;
+        if (!await HasRoomAsync(to, octets, route is { To: var folder } && IsDeletion(from, _selected!.Id, folder)))
         {
             return new MailboxChanged(ChangeOutcome.OverQuota);
         }
 
-        allowed = from == to && Teaches(target) ? allowed with { Lesson = lesson } : allowed;
-        var isAppend = Staged.AreIn(put);
-        var bodies = isAppend ? await Staged.FinishAsync() : [];
-        MailboxChanged changed;
-        try
-        {
-            changed = put.From is not null && from != to
-                ? await MoveBetweenMailboxes.RunAsync(services.Folders, from, to, allowed)
-                : await services.Folders.ChangeAsync(to, allowed, bodies);
-        }
-        catch (AskFailedException e) when (e.Why is not (AskFailure.NotHere or AskFailure.MailboxFull))
-        {
-            OnUnknownOutcome?.Invoke(e);
-            changed = new(ChangeOutcome.Unknown);
-        }
-
-        if (isAppend)
-        {
-            Staged.Settle(changed.Outcome);
-        }
-
-        return changed;
+        var taught = from == to && route is { } way
+            ? allowed with { Lesson = LessonOf(way.From, way.To, put.Messages.Length) } : allowed;
+        return await CommitStagedAsync(Staged.AreIn(put), bodies => put.From is not null && from != to
+            ? MoveBetweenMailboxes.RunAsync(services.Folders, from, to, taught)
+            : services.Folders.ChangeAsync(to, taught, bodies));
     }
 
     /// <summary>Each reader has its own subscriptions to shared folders. They follow a folder's renames.</summary>
@@ -142,12 +127,43 @@ internal sealed partial class MailboxAccess
     /// <summary>A lesson counts as the owner's, so it needs the rights of the owner or of a member.</summary>
     private bool Teaches(FolderAccess? access) => services.Junk.Learns && RightsOf(access).Has(AccessRights.Member);
 
-    private ValueTask<bool> HasRoomAsync(MailboxId mailbox, MailboxChange.Put put, bool isToTrash)
+    private LessonKind LessonOf(FolderRole from, FolderRow to, int messages) =>
+        Teaches(to.Access) ? LessonRules.OfCopy(from, LessonRules.RoleOf(to), messages) : LessonKind.None;
+
+    /// <summary>
+    /// Returns whether a copy deletes its messages, which a full mailbox may do too. Another user's Trash has extra
+    /// room only for that user's own messages.
+    /// </summary>
+    private bool IsDeletion(MailboxId mailbox, FolderId from, FolderRow to) =>
+        (OwnerOf(to.Access) == mailbox ? from != to.Id : OwnerOf(to.Access) == caller.Mailbox)
+        && string.Equals(to.SpecialUse, SpecialUses.Trash, StringComparison.OrdinalIgnoreCase);
+
+    private ValueTask<bool> HasRoomAsync(MailboxId mailbox, long octets, bool isToTrash) => octets == 0 ? new(true)
+        : isToTrash ? services.Quotas.HasRoomInTrashAsync(mailbox, octets, CancellationToken.None)
+        : services.Quotas.HasRoomAsync(mailbox, octets, CancellationToken.None);
+
+    /// <param name="isAppend">The change adds the staged messages.</param>
+    private async ValueTask<MailboxChanged> CommitStagedAsync(
+        bool isAppend, Func<ImmutableArray<StoreOperation.InsertBody>, ValueTask<MailboxChanged>> commit)
     {
-        var octets = put.Messages.Sum(static message => (long)message.Octets);
-        return octets == 0 ? new(true)
-            : isToTrash ? services.Quotas.HasRoomInTrashAsync(mailbox, octets, CancellationToken.None)
-            : services.Quotas.HasRoomAsync(mailbox, octets, CancellationToken.None);
+        var bodies = isAppend ? await Staged.FinishAsync() : [];
+        MailboxChanged changed;
+        try
+        {
+            changed = await commit(bodies);
+        }
+        catch (AskFailedException e) when (e.Why is not (AskFailure.NotHere or AskFailure.MailboxFull))
+        {
+            OnUnknownOutcome?.Invoke(e);
+            changed = new(ChangeOutcome.Unknown);
+        }
+
+        if (isAppend)
+        {
+            Staged.Settle(changed.Outcome);
+        }
+
+        return changed;
     }
 
     /// <param name="inherits">The mailbox may have grants, which new folders take from their parents.</param>

@@ -32,6 +32,9 @@ internal sealed class StagedMessages(IBodyStore store)
 
     public void Add(IStagedMessage message) => _messages.Add(message);
 
+    /// <summary>Hands the remaining messages back to whoever added them, who must then discard them.</summary>
+    public void Forget() => _messages.Clear();
+
     public bool AreIn(MailboxChange.Put put) =>
         put.Messages is [var first, ..] && first.Body == _messages.FirstOrDefault()?.Body;
 

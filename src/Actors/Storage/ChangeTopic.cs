@@ -26,9 +26,10 @@ internal static class ChangeTopic
 
     public static bool IsTopic(string name) => name is [] or ['#', ..];
 
-    /// <summary>False for the notices of settings and of Sieve scripts.</summary>
+    /// <summary>False for the notices of settings, of Sieve scripts and of push subscriptions.</summary>
     public static bool ConcernsUsers(string name) =>
-        name != Settings && !name.EndsWith(".sieve.invalid", StringComparison.Ordinal);
+        name != Settings && !name.EndsWith(".sieve.invalid", StringComparison.Ordinal)
+        && !name.EndsWith(".push.invalid", StringComparison.Ordinal);
 
     public static TenantId? TenantOf(string name) => name.StartsWith(TenantPrefix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(TenantPrefix.Length), CultureInfo.InvariantCulture, out var id) ? new(id) : null;

@@ -173,6 +173,10 @@ public abstract record StoreOperation
 
     public sealed record RenameFolder(MailboxId Mailbox, FolderId Folder, string Name) : StoreOperation, IFolderWrite;
 
+    /// <summary>Null keeps a value, and an empty special use removes it. A missing folder is ignored.</summary>
+    internal sealed record DescribeFolder(MailboxId Mailbox, FolderId Folder, string? SpecialUse, int? SortOrder)
+        : StoreOperation, IFolderWrite;
+
     /// <summary>Deletes a folder with its messages.</summary>
     public sealed record DeleteFolder(MailboxId Mailbox, FolderId Folder) : StoreOperation, IFolderWrite;
 

@@ -7,7 +7,7 @@ namespace MailCluster.Admin.Sessions;
 internal sealed record SessionView(
     [property: Description("Identifies the session for endSession")] string Id,
     string Node,
-    [property: Description("smtp, pop3 or imap")] string Protocol,
+    [property: Description("smtp, pop3, imap, or jmap for an event stream")] string Protocol,
     [property: Description("The client's IP address")] string Client,
     DateTimeOffset Connected,
     long IdleSeconds,

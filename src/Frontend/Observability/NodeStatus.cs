@@ -84,7 +84,13 @@ internal sealed class NodeStatus(
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit
         || (listener.IsGateway && cluster is { AcceptsMailAlone: true });
 
+    internal event Action? DrainStarted;
+
     public void Serve() => _isServing = true;
 
-    public void Drain() => _isDraining = true;
+    public void Drain()
+    {
+        _isDraining = true;
+        DrainStarted?.Invoke();
+    }
 }

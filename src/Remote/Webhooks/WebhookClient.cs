@@ -34,14 +34,21 @@ internal sealed class WebhookClient(
     public async Task<WebhookAnswer> PostAsync(
         HttpClient client, string url, byte[][] secrets, string id, byte[] body, CancellationToken cancellationToken)
     {
-        var now = time.GetUtcNow();
-        var timestamp = now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+        var timestamp = time.GetUtcNow().ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
         using var request = new HttpRequestMessage(HttpMethod.Post, url);
         request.Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } };
-        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("MailCluster", null));
         request.Headers.Add("webhook-id", id);
         request.Headers.Add("webhook-timestamp", timestamp);
         request.Headers.Add("webhook-signature", WebhookSignature.Of(secrets, id, timestamp, body));
+        return await SendAsync(client, request, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends any request, and reads only the header of the answer.</summary>
+    public async Task<WebhookAnswer> SendAsync(
+        HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("MailCluster", null));
         try
         {
             using var response = await client.SendAsync(

@@ -96,17 +96,11 @@ public abstract record ImapEffect
     /// <param name="Octets">The number of bytes that the change adds, which must fit within the quota.</param>
     public sealed record Change(MailboxChange Value, long Octets = 0) : Question<MailboxChanged>
     {
-        /// <summary>The change puts messages from another folder into Trash, which a full mailbox may do too.</summary>
-        internal bool IsCopyToTrash { get; init; }
-
         /// <summary>New folders get no grants from their parents, because they are the target of a RENAME.</summary>
         internal bool InheritsNothing { get; init; }
 
-        /// <summary>The change copies or moves messages of the selected folder.</summary>
-        internal bool IsFromSelected { get; init; }
-
-        /// <summary>The junk lesson of a copy or move, if the host learns from its users.</summary>
-        internal LessonKind Lesson { get; init; }
+        /// <summary>Set if messages of the selected folder are copied or moved: its role, and the target.</summary>
+        internal (FolderRole From, FolderRow To)? Route { get; init; }
 
         /// <summary>
         /// That of the folder that is added to or deleted. Flags and removals always concern the selected folder.

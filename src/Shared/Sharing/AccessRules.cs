@@ -31,6 +31,11 @@ internal static class AccessRules
         | (rights.Has(AccessRights.DeleteMessages) ? MessageAttributes.Deleted : 0)
         | (rights.Has(AccessRights.Write) ? FlagChange.All & ~(MessageAttributes.Seen | MessageAttributes.Deleted) : 0);
 
+    /// <summary>Returns whether the rights allow all of the change.</summary>
+    public static bool Allows(FlagChange change, AccessRights rights) =>
+        ((change.Removed | change.Added) & ~FlagsOf(rights)) == 0 && (rights.Has(AccessRights.Write)
+            || change is { RemovesKeywords: false, KeywordsRemoved: [], KeywordsAdded: [] });
+
     /// <summary>Returns the part of a change that the rights on its folder allow, or null if it is refused.</summary>
     public static MailboxChange? Restrict(MailboxChange change, AccessRights rights) => change switch
     {

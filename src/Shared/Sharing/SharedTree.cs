@@ -64,6 +64,7 @@ internal sealed class SharedTree(MailboxFolders folders, IReadOnlyDictionary<Sha
         return FolderName.Parents(name).Append(name).Where(each => each.Length > above);
     }
 
-    private AccessRights RightsOn(string? folder) => granted.GetValueOrDefault(SharedPart.Mailbox)
+    /// <param name="folder">Null for the whole mailbox.</param>
+    public AccessRights RightsOn(string? folder) => granted.GetValueOrDefault(SharedPart.Mailbox)
         | (folder is null ? AccessRights.None : granted.GetValueOrDefault(SharedPart.Folder(folder)));
 }

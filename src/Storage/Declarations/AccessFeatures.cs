@@ -134,6 +134,7 @@ internal static class AccessFeatures
             "logins",
             OfUser("recent_login", "protocol", owner: "account").LeftOut("they record the use of this server"),
             OfUser("last_login", "at", owner: "account").LeftOut("they record the use of this server"),
+            OfUser("push_subscription", "id", owner: "account").Transient("clients subscribe again"),
             OfUser("web_session", null, owner: "login").Transient("users log in again"))
         {
             Conversion = Conversions.Sessions,

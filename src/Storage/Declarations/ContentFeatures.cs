@@ -1,4 +1,5 @@
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
@@ -63,7 +64,7 @@ internal static class ContentFeatures
             OfUser("annotation", "folder").Copied(
                 Authority.Tenant, Text("name", Annotation.NameLengthMax).Key(), Text("folder", 4000).Key(),
                 Bytes("value", 0, Annotation.ValueOctetsMax))
-                with { RowsMax = Annotation.CountMax, Import = ImportScope.AnyOwner })
+                with { RowsMax = Annotation.CountMax + FolderBook.FoldersMost, Import = ImportScope.AnyOwner })
         {
             Conversion = Conversions.Content,
         },

@@ -107,6 +107,7 @@ internal sealed class CommitBatch
                 StoreOperation.SetMoreKeywords set => Add(set, set.Mailbox.Value),
                 StoreOperation.InsertFolder insert => Add(insert, insert.Mailbox.Value),
                 StoreOperation.RenameFolder rename => Add(rename, rename.Mailbox.Value),
+                StoreOperation.DescribeFolder describe => Add(describe, describe.Mailbox.Value),
                 StoreOperation.DeleteFolder delete => Add(delete, delete.Mailbox.Value),
                 StoreOperation.Subscribe change => Add(change, change.Mailbox.Value),
                 StoreOperation.InsertKeyword keyword => Add(keyword, keyword.Mailbox.Value),
@@ -353,7 +354,10 @@ internal sealed class CommitBatch
     private string? Delete(StoreOperation.DeleteMessages delete)
     {
         ref var mark = ref MarkOf(delete.Mailbox.Value);
-        if (!mark.TryClose(_units.Count) || delete.ModSeq.Value < mark.ModSeq || mark.IsRemoving)
+
+        // One write batch may remove from several folders under one MODSEQ. The statement refuses a repeated folder.
+        if (!mark.TryClose(_units.Count) || delete.ModSeq.Value < mark.ModSeq
+            || (mark.IsRemoving && delete.ModSeq.Value != mark.ModSeq))
         {
             return "the MODSEQ has already been used";
         }

@@ -194,10 +194,11 @@ internal static class CommitSql
         + "tombstones = m.tombstones + r.messages, removed_octets = m.removed_octets + ";
 
     private const string Verdict =
-        " FROM r WHERE m.id = r.mailbox RETURNING 1) "
+        " FROM (SELECT mailbox, max(modseq) AS modseq, sum(messages)::bigint AS messages FROM r GROUP BY mailbox) r "
+        + "WHERE m.id = r.mailbox RETURNING 1) "
         + "SELECT CASE WHEN (SELECT count(*) FROM shrunk) <> cardinality($5) OR (SELECT count(*) FROM counted) "
-        + "<> cardinality($5) THEN refuse('MC003', 'a message to be removed does not exist, or the MODSEQ has "
-        + "already been used') END";
+        + "<> (SELECT count(DISTINCT mailbox) FROM r) THEN refuse('MC003', 'a message to be removed does not exist, "
+        + "or the MODSEQ has already been used') END";
 
     public const string TrimTombstones =
         "SELECT trim_tombstones(id, $2) FROM mailbox WHERE id = ANY ($1) AND tombstones > 2 * $2";

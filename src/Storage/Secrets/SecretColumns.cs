@@ -116,6 +116,18 @@ internal static class SecretColumns
             AfterDiscard = "Single sign-on fails until \"mailcluster sso set\" has stored the secret again.",
         };
 
+    public static readonly SecretColumn PushKey = new("push_key", "secret", "VAPID keys")
+    {
+        NumberKeys = ["id"],
+        AfterDiscard = "A new key is created, and JMAP clients subscribe again.",
+    };
+
+    public static readonly SecretColumn PushTarget = new("push_subscription", "secret", "push subscriptions")
+    {
+        NumberKeys = ["account", "id"],
+        AfterDiscard = "JMAP clients get no push notifications until they subscribe again.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
@@ -130,5 +142,7 @@ internal static class SecretColumns
         WebhookSecret,
         OldWebhookSecret,
         ProviderSecret,
+        PushKey,
+        PushTarget,
     ];
 }

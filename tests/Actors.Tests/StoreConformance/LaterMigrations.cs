@@ -10,6 +10,7 @@ internal static class LaterMigrations
         UndoHostLocks +
         UndoPlans +
         UndoUploads +
+        UndoPush +
         UndoAccountLinks +
         UndoProviderOptions +
         UndoImportOwners +
@@ -109,6 +110,8 @@ internal static class LaterMigrations
         "ALTER TABLE api_token DROP COLUMN is_for_scim; DROP INDEX user_group_external_id; ";
 
     private const string UndoUploads = "DROP TABLE upload; ";
+
+    private const string UndoPush = "DROP TABLE push_key; DROP TABLE push_subscription; ";
 
     private const string UndoAccountLinks =
         "DROP TABLE account_link; DROP TABLE recovery_address; ALTER TABLE tenant DROP COLUMN forbids_recovery; ";

@@ -22,6 +22,7 @@ internal static class ChangeWire
             Remove = new()
             {
                 Folder = remove.Folder.Value, Numbers = Write(remove.Numbers), Octets = remove.Octets,
+                IsMove = remove.IsMove,
             },
         },
         MailboxChange.Put put => new() { Put = Write(put, bodies) },
@@ -69,6 +70,8 @@ internal static class ChangeWire
                 Uids = { renumber.Uids.Select(static uid => uid.Value) },
             },
         },
+        MailboxChange.Batch batch => new() { Batch = Write(batch, bodies) },
+        MailboxChange.DescribeFolder describe => new() { Describe = Write(describe) },
         _ => throw new UnreachableException(),
     };
 
@@ -78,8 +81,11 @@ internal static class ChangeWire
         {
             Wire.FolderChange.ChangeOneofCase.SetFlags => (Read(change.SetFlags), []),
             Wire.FolderChange.ChangeOneofCase.Remove => (new MailboxChange.Remove(
-                new(change.Remove.Folder), Read(change.Remove.Numbers), change.Remove.Octets), []),
-            Wire.FolderChange.ChangeOneofCase.Put => (Read(change.Put), BodiesOf(change.Put)),
+                new(change.Remove.Folder), Read(change.Remove.Numbers), change.Remove.Octets)
+            {
+                IsMove = change.Remove.IsMove,
+            }, []),
+            Wire.FolderChange.ChangeOneofCase.Put => (Read(change.Put), BodiesOf(change.Put.Messages)),
             Wire.FolderChange.ChangeOneofCase.Create => (new MailboxChange.CreateFolders(
                 [.. change.Create.Names.Zip(change.Create.SpecialUses, static (name, use) =>
                     new NewFolder(name, use.Length > 0 ? use : null))])
@@ -95,13 +101,18 @@ internal static class ChangeWire
                 [.. change.Subscribe.Names], change.Subscribe.IsSubscribed), []),
             Wire.FolderChange.ChangeOneofCase.SeeRecent => (new MailboxChange.SeeRecent(
                 new(change.SeeRecent.Folder), new Uid(change.SeeRecent.UidNext)), []),
-            Wire.FolderChange.ChangeOneofCase.Import => (Read(change.Import), BodiesOf(change.Import.Put)),
+            Wire.FolderChange.ChangeOneofCase.Import => (Read(change.Import), BodiesOf(change.Import.Put.Messages)),
             Wire.FolderChange.ChangeOneofCase.EndImport => (new MailboxChange.EndImport(new(change.EndImport)), []),
             Wire.FolderChange.ChangeOneofCase.AdoptUids => (new MailboxChange.AdoptUids(
                 new(change.AdoptUids.Folder), new(change.AdoptUids.UidValidity), new(change.AdoptUids.UidNext)), []),
             Wire.FolderChange.ChangeOneofCase.Renumber => (new MailboxChange.Renumber(
                 new(change.Renumber.Folder), Read(change.Renumber.Numbers),
                 [.. change.Renumber.Uids.Select(static uid => new Uid(uid))]), []),
+            Wire.FolderChange.ChangeOneofCase.Batch when Read(change.Batch) is { } batch =>
+                (batch, BodiesOf(change.Batch.Bodies)),
+            Wire.FolderChange.ChangeOneofCase.Describe => (new MailboxChange.DescribeFolder(
+                new(change.Describe.Folder), change.Describe.HasSpecialUse ? change.Describe.SpecialUse : null,
+                change.Describe.HasSortOrder ? change.Describe.SortOrder : null), []),
             _ => null,
         };
 
@@ -112,6 +123,7 @@ internal static class ChangeWire
         UidValidity = changed.UidValidity.Value,
         FirstUid = changed.FirstUid.Value,
         HasSubscribed = changed.HasSubscribed,
+        FolderVersion = changed.FolderVersion,
     };
 
     public static MailboxChanged Read(Wire.MailboxChangeEnded ended) => new(
@@ -119,7 +131,58 @@ internal static class ChangeWire
         new Uid(ended.FirstUid))
     {
         HasSubscribed = ended.HasSubscribed,
+        FolderVersion = ended.FolderVersion,
     };
+
+    private static Wire.ChangeBatch Write(MailboxChange.Batch batch, ImmutableArray<StoreOperation.InsertBody> bodies)
+    {
+        var written = new Wire.ChangeBatch { Changes = { batch.Changes.Select(static change => Write(change, [])) } };
+        written.Bodies.AddRange(bodies.Select(static body => new Wire.PutMessage
+        {
+            Body = body.Body.Value,
+            Octets = (uint)body.Octets,
+            Head = UnsafeByteOperations.UnsafeWrap(body.Head),
+            Chunks = body.Chunks,
+        }));
+        if (batch.Condition is { } condition)
+        {
+            (written.UnchangedSince, written.Impact) = (condition.Since.Value, (uint)condition.Impact);
+        }
+
+        if (batch.Condition?.FolderVersion is { } version)
+        {
+            written.FolderVersion = version;
+        }
+
+        return written;
+    }
+
+    private static MailboxChange.Batch? Read(Wire.ChangeBatch batch)
+    {
+        ImmutableArray<MailboxChange> changes =
+            [.. batch.Changes.Select(static change => Read(change)?.Change).OfType<MailboxChange>()];
+        var condition = new ChangeCondition(new(batch.UnchangedSince), (WriteImpact)batch.Impact)
+        {
+            FolderVersion = batch.HasFolderVersion ? batch.FolderVersion : null,
+        };
+        return changes.Length < batch.Changes.Count ? null : new(changes, batch.HasUnchangedSince ? condition : null);
+    }
+
+    private static Wire.DescribeFolder Write(MailboxChange.DescribeFolder describe)
+    {
+        var written = new Wire.DescribeFolder { Folder = describe.Folder.Value };
+        if (describe.SpecialUse is { } use)
+        {
+            written.SpecialUse = use;
+        }
+
+        if (describe.SortOrder is { } order)
+        {
+            written.SortOrder = order;
+        }
+
+        return written;
+    }
 
     private static Wire.ImportIntoFolder Write(
         MailboxChange.Import import, ImmutableArray<StoreOperation.InsertBody> bodies)
@@ -241,9 +304,9 @@ internal static class ChangeWire
         Lesson = (LessonKind)put.Lesson,
     };
 
-    private static ImmutableArray<StoreOperation.InsertBody> BodiesOf(Wire.PutMessages put) =>
+    private static ImmutableArray<StoreOperation.InsertBody> BodiesOf(IEnumerable<Wire.PutMessage> messages) =>
     [
-        .. put.Messages.Where(static message => message.HasHead)
+        .. messages.Where(static message => message.HasHead)
             .Select(static message => new StoreOperation.InsertBody(
                 new(message.Body), message.Head.Memory, message.Octets, message.Chunks)),
     ];

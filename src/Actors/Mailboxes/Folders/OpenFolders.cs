@@ -55,7 +55,7 @@ public sealed partial class OpenFolders : IDisposable
         {
             lock (_gate)
             {
-                return _open.Values.Sum(static folders => folders.Count);
+                return _open.Values.Sum(static folders => folders.Count(static open => open.Folder != default));
             }
         }
     }

@@ -7,7 +7,6 @@ using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
-using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
@@ -330,12 +329,8 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             IsRefused: message.Summary.Fault is BodyFault.OutOfResources or BodyFault.Unavailable)));
     }
 
-    private BodySpool NewMessage(ImapEffect.ReceiveMessage message) => new(
-        services.NewStaging(), [],
-        new SmtpTransaction(
-            "", "", SmtpPath.Null, message.IsBinary ? SmtpBodyKind.BinaryMime : SmtpBodyKind.EightBitMime,
-            SmtpUtf8: true, null, [], message.Octets),
-        isDotStuffed: false, new HeaderScanner([]),
+    private BodySpool NewMessage(ImapEffect.ReceiveMessage message) => BodySpool.ForAppend(
+        services.NewStaging(), message.Octets, message.IsBinary,
         // Only the first message is held in memory: there may be a thousand.
         _access!.Staged.Count == 0 ? BodyLayout.HeadOctetsMax : 0);
 

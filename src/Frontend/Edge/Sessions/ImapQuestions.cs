@@ -54,7 +54,7 @@ internal sealed class ImapQuestions(
         ImapEffect.Change { Value: MailboxChange.SetFlags or MailboxChange.Remove or MailboxChange.SeeRecent } change =>
             access.ChangeSelectedAsync(change.Value),
         ImapEffect.Change { Value: MailboxChange.Put put } change =>
-            access.PutAsync(put, change.Access, change.IsFromSelected, change.IsCopyToTrash, change.Lesson),
+            access.PutAsync(put, change.Access, change.Route),
         ImapEffect.Change { Value: MailboxChange.Subscribe subscribe } => access.SubscribeAsync(subscribe),
         ImapEffect.Change change => access.ChangeAsync(change.Value, change.Access, !change.InheritsNothing),
         ImapEffect.CreateShared create => access.CreateSharedAsync(create.Name),

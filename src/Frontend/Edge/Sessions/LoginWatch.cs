@@ -61,7 +61,7 @@ internal sealed class LoginWatch : IDisposable
 
     private readonly AccountDirectory _directory;
     private readonly IDirectoryStore _store;
-    private readonly Delegations _delegations;
+    private readonly LoginCheck _check;
     private readonly IdleClock _connections;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
@@ -77,7 +77,8 @@ internal sealed class LoginWatch : IDisposable
         AccountDirectory directory, IDirectoryStore store, Delegations delegations, IdleClock connections,
         ILogger<LoginWatch> log)
     {
-        (_directory, _store, _delegations, _connections, _log) = (directory, store, delegations, connections, log);
+        (_directory, _store, _connections, _log) = (directory, store, connections, log);
+        _check = new(directory, store, delegations);
         store.Noticed += OnChanged;
     }
 
@@ -110,53 +111,17 @@ internal sealed class LoginWatch : IDisposable
 
     private static string DomainOf(string address) => DomainName.Fold(address[(address.LastIndexOf('@') + 1)..]);
 
-    /// <summary>
-    /// A user who was added again under the same address has another id. After a move to another tenant, the session
-    /// would still send mail under the old one.
-    /// </summary>
     private async ValueTask<ConnectionEndReason?> FindEndReasonAsync(ConnectionLogin login)
     {
-        var user = login.User;
-        if (await _directory.FindLoginAsync(user.Address, CancellationToken.None).ConfigureAwait(false)
-                is not { Suspended: false, HasNoLogin: false } account
-            || account.Id != user.Account || account.Tenant != user.Tenant)
+        (var end, login.Password) =
+            await _check.RunAsync(login.User, login.Password, ProtocolSwitch.Of(login.Protocol)).ConfigureAwait(false);
+        return end switch
         {
-            return ConnectionEndReason.AccountDisabled;
-        }
-
-        var current = account.PasswordStamp;
-        var isValid = user.AppPassword is { } number
-            ? account.AppPasswords.Any(device => device.Number == number)
-            : (user.ProviderSubject is not null || !account.RequiresProvider)
-                && (login.Password?.IsSamePassword(current) ?? true);
-        var protocol = ProtocolSwitch.Of(login.Protocol);
-        if (!isValid || account.SwitchedOff.HasFlag(protocol) || account.IsLocked
-            || (account.IsClosed && protocol != UserSwitches.Smtp))
-        {
-            return ConnectionEndReason.LoginRevoked;
-        }
-
-        // A containment may have come and gone since the last check.
-        if (user.ProviderSubject is not null && account.VoidBefore?.ToUnixTimeMilliseconds() > user.VoidBefore)
-        {
-            return ConnectionEndReason.LoginRevoked;
-        }
-
-        // The cache may not have the link yet that a login on another node has just made.
-        if (user.ProviderSubject is { } subject && subject != account.ProviderSubject
-            && subject != (await _store.FindAccountAsync(account.LocalPart, account.DomainName, CancellationToken.None)
-                .ConfigureAwait(false))?.ProviderSubject)
-        {
-            return ConnectionEndReason.LoginRevoked;
-        }
-
-        if (login.Password is { } known && known != current)
-        {
-            login.Password = current;
-        }
-
-        return await _delegations.IsStillValidAsync(user, protocol).ConfigureAwait(false)
-            ? null : ConnectionEndReason.AccessWithdrawn;
+            LoginEnd.AccountDisabled => ConnectionEndReason.AccountDisabled,
+            LoginEnd.LoginRevoked => ConnectionEndReason.LoginRevoked,
+            LoginEnd.AccessWithdrawn => ConnectionEndReason.AccessWithdrawn,
+            _ => null,
+        };
     }
 
     /// <summary>The rights of a delegated login may depend on any domain of its tenant.</summary>

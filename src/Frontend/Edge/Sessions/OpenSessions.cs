@@ -3,6 +3,7 @@ using System.Text.Json;
 using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Sessions;
 using MailCluster.Frontend.Edge.Timers;
+using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared;
 
@@ -12,7 +13,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Lists and ends the sessions that a user has on this node. It searches the open connections for each question, so a
 /// login has nothing to register.
 /// </summary>
-internal sealed class OpenSessions(IdleClock connections, MailClusterOptions options) : INodeAnswerer
+internal sealed class OpenSessions(IdleClock connections, HttpSessions streams, MailClusterOptions options)
+    : INodeAnswerer
 {
     private const int ListedMax = 1000;
 
@@ -23,10 +25,14 @@ internal sealed class OpenSessions(IdleClock connections, MailClusterOptions opt
             .Where(connection => connection is { Login.User.Account.Value: var account, Ended: null, Expired: null }
                 && account == question.Account && (question.Id is null || question.Id == IdOf(connection)))
             .OrderBy(static connection => connection.Id).ToList();
-        var answer = new NodeSessions([.. found.Take(ListedMax).Select(View)], found.Count);
+        var open = Array.FindAll(streams.Of(question.Account), stream =>
+            !stream.HasEnded && (question.Id is null || question.Id == IdOf(stream)));
+        var answer = new NodeSessions(
+            [.. open.Select(View).Concat(found.Select(View)).Take(ListedMax)], open.Length + found.Count);
         if (question.Ends)
         {
             found.ForEach(static connection => connection.RequestEnd(ConnectionEndReason.EndedByAdministrator));
+            Array.ForEach(open, static stream => stream.End());
         }
 
         return JsonSerializer.Serialize(answer, SessionJson.Default.NodeSessions);
@@ -34,6 +40,15 @@ internal sealed class OpenSessions(IdleClock connections, MailClusterOptions opt
 
     private string IdOf(ClientConnection connection) =>
         string.Create(CultureInfo.InvariantCulture, $"{options.Node.Name}-{connection.Id}");
+
+    private string IdOf(HttpSession stream) =>
+        string.Create(CultureInfo.InvariantCulture, $"{options.Node.Name}-h{stream.Id}");
+
+    private SessionView View(HttpSession stream) => new(
+        IdOf(stream), options.Node.Name, stream.Protocol, EdgeText.Of(stream.Client), stream.Connected,
+        (long)connections.Time.GetElapsedTime(stream.LastActive).TotalSeconds,
+        stream.Tls is { } version ? TlsFacts.NameOf(version) : null,
+        stream.User.AppPassword?.ToString(CultureInfo.InvariantCulture));
 
     private SessionView View(ClientConnection connection)
     {

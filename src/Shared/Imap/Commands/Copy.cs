@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
@@ -83,16 +82,7 @@ internal static class Copy
         var put = isMove ? Moving(messages, view, to.Id)
             : new MailboxChange.Put(to.Id, [.. messages.Select(message => Of(message, view))]);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
-
-        // Another user's Trash has extra room only for that user's own messages.
-        var isToTrash = !session.Selection!.Is(to)
-            && (to.Access is not { IsInNamespace: true } || to.Access.Owner == session.Selection.Access?.Owner)
-            && string.Equals(to.SpecialUse, SpecialUses.Trash, StringComparison.OrdinalIgnoreCase);
-        var change = new ImapEffect.Change(put, octets)
-        {
-            Access = to.Access, IsCopyToTrash = isToTrash, IsFromSelected = true,
-            Lesson = LessonRules.OfCopy(session.Selection.Role, LessonRules.RoleOf(to), messages.Length),
-        };
+        var change = new ImapEffect.Change(put, octets) { Access = to.Access, Route = (session.Selection!.Role, to) };
         session.Ask(change, changed =>
         {
             // UIDs are told only to a user who may select the folder (RFC 4315 §3).

@@ -24,6 +24,9 @@ public abstract record MailboxChange
     /// <param name="Octets">The total stored size of the messages.</param>
     public sealed record Remove(FolderId Folder, ImmutableArray<MessageNumber> Numbers, long Octets) : MailboxChange
     {
+        /// <summary>The messages are still in another folder, so they are not kept for restoring.</summary>
+        internal bool IsMove { get; init; }
+
         /// <summary>The size of each message; default if only the sum is known.</summary>
         private ImmutableArray<uint> Sizes { get; init; }
 
@@ -111,6 +114,34 @@ public abstract record MailboxChange
 
     /// <summary>Records that a session has seen all messages below this UID as \Recent.</summary>
     public sealed record SeeRecent(FolderId Folder, Uid UidNext) : MailboxChange;
+
+    /// <summary>Sets a folder's special use and sort order. It is valid only in a <see cref="Batch"/>.</summary>
+    /// <param name="Folder">0 stands for the folder that the batch has created last.</param>
+    /// <param name="SpecialUse">Null keeps the use, and an empty string removes it.</param>
+    /// <param name="SortOrder">Null keeps the order.</param>
+    internal sealed record DescribeFolder(FolderId Folder, string? SpecialUse, int? SortOrder) : MailboxChange;
+
+    /// <summary>
+    /// Makes several changes in one commit and under one MODSEQ. A batch without changes writes nothing, and only
+    /// notifies those who watch the mailbox.
+    /// </summary>
+    /// <param name="Changes">Removals come last, at most one for each folder. A Put must not name a source.</param>
+    internal sealed record Batch(ImmutableArray<MailboxChange> Changes, ChangeCondition? Condition) : MailboxChange;
+}
+
+/// <summary>How much a write can invalidate what another caller has read. The numbers are sent between nodes.</summary>
+internal enum WriteImpact
+{
+    Delivery = 0,
+    Change = 1,
+    Removal = 2,
+}
+
+/// <summary>Makes a batch conflict if a write of at least this impact has a MODSEQ above the given one.</summary>
+internal sealed record ChangeCondition(ModSeq Since, WriteImpact Impact)
+{
+    /// <summary>If set, the batch also conflicts unless this is <see cref="MailboxChanged.FolderVersion"/>.</summary>
+    public long? FolderVersion { get; init; }
 }
 
 /// <summary>The place and the key of a message that an import moves.</summary>
@@ -166,6 +197,12 @@ public sealed record MailboxChanged(
 
     /// <summary>True if subscriptions were made along with new folders. An owner of version 0.7 makes none.</summary>
     internal bool HasSubscribed { get; init; }
+
+    /// <summary>
+    /// Changes of folders have no MODSEQ, so the actor counts them in memory. A batch that fails its condition gets the
+    /// count, and a read after this reply shows all the counted changes.
+    /// </summary>
+    internal long FolderVersion { get; init; }
 
     /// <summary>
     /// Returns the committed parts. A change that was not split counts as one part with this many messages.

@@ -1,0 +1,63 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Actors.Sharing;
+
+internal enum LoginEnd
+{
+    AccountDisabled,
+    LoginRevoked,
+    AccessWithdrawn,
+}
+
+/// <summary>Decides whether an earlier login is still valid, for sessions and for push subscriptions.</summary>
+internal sealed class LoginCheck(AccountDirectory directory, IDirectoryStore store, Delegations delegations)
+{
+    /// <summary>
+    /// A user who was added again under the same address has another id. After a move to another tenant, the session
+    /// would still send mail under the old one.
+    /// </summary>
+    /// <returns>Why the login has ended, or null; and the stamp for the next check, which follows a rehash.</returns>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<(LoginEnd? End, PasswordStamp? Password)> RunAsync(
+        SaslIdentity user, PasswordStamp? password, UserSwitches protocol)
+    {
+        if (await directory.FindLoginAsync(user.Address, CancellationToken.None)
+                is not { Suspended: false, HasNoLogin: false } account
+            || account.Id != user.Account || account.Tenant != user.Tenant)
+        {
+            return (LoginEnd.AccountDisabled, password);
+        }
+
+        var current = account.PasswordStamp;
+        var isValid = user.AppPassword is { } number
+            ? account.AppPasswords.Any(device => device.Number == number)
+            : (user.ProviderSubject is not null || !account.RequiresProvider)
+                && (password?.IsSamePassword(current) ?? true);
+        if (!isValid || account.SwitchedOff.HasFlag(protocol) || account.IsLocked
+            || (account.IsClosed && protocol != UserSwitches.Smtp))
+        {
+            return (LoginEnd.LoginRevoked, password);
+        }
+
+        // A containment may have come and gone since the last check.
+        if (user.ProviderSubject is not null && account.VoidBefore?.ToUnixTimeMilliseconds() > user.VoidBefore)
+        {
+            return (LoginEnd.LoginRevoked, password);
+        }
+
+        // The cache may not have the link yet that a login on another node has just made.
+        if (user.ProviderSubject is { } subject && subject != account.ProviderSubject
+            && subject != (await store.FindAccountAsync(account.LocalPart, account.DomainName, CancellationToken.None))
+                ?.ProviderSubject)
+        {
+            return (LoginEnd.LoginRevoked, password);
+        }
+
+        return (
+            await delegations.IsStillValidAsync(user, protocol) ? null : LoginEnd.AccessWithdrawn,
+            password is null || password == current ? password : current);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Concurrent;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Storage;
+using MailCluster.Jmap.Core;
+using MailCluster.Shared.Sasl;
+
+namespace MailCluster.Jmap.Push;
+
+/// <summary>Reads states for a node's <see cref="StateWatch"/>es, and passes on changes of their tenant.</summary>
+internal sealed class StateWatches : IDisposable
+{
+    private readonly ConcurrentDictionary<StateWatch, bool> _watches = [];
+
+    /// <summary>One change in a large tenant wakes many watches, which must not take all connections.</summary>
+    private readonly SemaphoreSlim _listings = new(4);
+    private readonly AccessDependencies _access;
+    private readonly EmailIndexer _indexer;
+
+    public StateWatches(AccessDependencies access, EmailIndexer indexer, Delegations delegations)
+    {
+        (_access, _indexer) = (access, indexer);
+        Logins = new(access.Directory, access.Store.Directory, delegations);
+        access.Store.Directory.Noticed += OnNoticed;
+    }
+
+    public LoginCheck Logins { get; }
+
+    public OpenFolders Folders => _access.Folders;
+
+    /// <inheritdoc cref="StateWatch"/>
+    public StateWatch Add(SaslIdentity user, Func<string, bool> wants, Action wake)
+    {
+        var watch = new StateWatch(this, user, wants, wake);
+        _watches[watch] = true;
+        return watch;
+    }
+
+    public void Remove(StateWatch watch) => _watches.TryRemove(watch, out _);
+
+    public JmapRequest NewRequest(SaslIdentity user, CancellationToken cancellationToken) =>
+        new(new DefaultHttpContext { RequestAborted = cancellationToken }, user, _access, _indexer);
+
+    public async ValueTask<JmapAccount[]> ListAccountsAsync(JmapRequest request)
+    {
+        await _listings.WaitAsync(request.Aborted);
+        try
+        {
+            return await request.ListAccountsAsync();
+        }
+        finally
+        {
+            _listings.Release();
+        }
+    }
+
+    /// <summary>Returns nothing if the user has lost the account.</summary>
+    public async ValueTask<TypeState[]> ReadAsync(JmapRequest request, JmapAccount account, Func<string, bool> wants)
+    {
+        var withCounts = wants("Mailbox");
+        if (await request.Access.OpenAccountAsync(_indexer, account.Mailbox, withCounts, request.Aborted)
+            is not { } mail)
+        {
+            return [];
+        }
+
+        Dictionary<string, string> states = [];
+        (states["Email"], states["Thread"]) = (mail.EmailState, mail.ThreadState);
+        (states["EmailDelivery"], states["Mailbox"]) = (mail.DeliveryState, withCounts ? mail.MailboxState : "");
+        return [.. states.Where(one => wants(one.Key)).Select(one => new TypeState(account.Id, one.Key, one.Value))];
+    }
+
+    public void Dispose()
+    {
+        _access.Store.Directory.Noticed -= OnNoticed;
+        _listings.Dispose();
+    }
+
+    private void OnNoticed(string name)
+    {
+        if (ChangeTopic.ConcernsUsers(name) && !_watches.IsEmpty)
+        {
+            _ = Task.Run(() => DoubtAsync(name));
+        }
+    }
+
+    /// <summary>A domain that no longer exists may have belonged to any tenant.</summary>
+    private async Task DoubtAsync(string name)
+    {
+        var tenant = ChangeTopic.TenantOf(name);
+        try
+        {
+            tenant = ChangeTopic.IsTopic(name) ? tenant
+                : await _access.Directory.FindTenantAsync(name, CancellationToken.None);
+        }
+        catch (StoreUnavailableException)
+        {
+            // All watches check their users.
+        }
+
+        foreach (var (watch, _) in _watches)
+        {
+            // After a move of the domain, its users' logins still have the former tenant.
+            if (tenant is null || watch.User.Tenant == tenant
+                || watch.User.Address.EndsWith(name, StringComparison.OrdinalIgnoreCase))
+            {
+                watch.Doubt();
+            }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using MailCluster.Shared.Mailboxes.Folders;
+
+namespace MailCluster.Shared.Sharing;
+
+/// <summary>A copy of a message in a folder, which carries the caller's rights.</summary>
+internal sealed record MessagePlace(FolderRow Folder, MessageNumber Number);
+
+/// <summary>Changes the flags and the folders of one message together.</summary>
+/// <param name="Message">The message as it is added to folders.</param>
+/// <param name="Flags">The change for the kept copies, or null.</param>
+internal sealed record MessageEdit(
+    PutMessage Message, FolderRow[] Added, MessagePlace[] Kept, MessagePlace[] Removed, FlagChange? Flags)
+{
+    /// <summary>The copy from which the added ones are made, or null for a message that is new here.</summary>
+    public MessagePlace? Source => Removed.Concat(Kept).FirstOrDefault();
+
+    /// <summary>The bytes that need room in the quota.</summary>
+    public long Growth => Math.Max(0L, Added.Length - Removed.Length) * Message.Octets;
+
+    /// <summary>Flags may be changed only with the right to do so in all folders (RFC 8621 §2).</summary>
+    public bool IsAllowed => Added.All(static folder => folder.Rights.Has(AccessRights.Insert))
+        && Removed.All(static place => place.Folder.Rights.Has(AccessRules.Moving))
+        && (Flags is null || Kept.Concat(Removed).Select(static place => place.Folder).Concat(Added)
+            .All(folder => AccessRules.Allows(Flags, folder.Rights)));
+}
