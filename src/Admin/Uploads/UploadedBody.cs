@@ -22,7 +22,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
     private WireOctetCounter _wire;
     private int _headLength;
 
-    /// <summary>Staging stops beyond this size. A caller with a limit below the head's size must check it too.</summary>
+    /// <summary>Staging stops beyond this size. It is not checked for a body that fits into the head.</summary>
     public long Limit { get; init; } = OctetsMax;
 
     public BodyId Body => staging.Body;

@@ -110,7 +110,7 @@ internal sealed class Blob
             var room = buffer.AsMemory(0, (int)Math.Min(end - offset, buffer.Length));
             var chunk = decoder is null
                 ? room[..Math.Max(await text.ReadAsync(offset, room), 0)] : await decoder.ReadAsync(text, offset);
-            yield return chunk.IsEmpty ? throw new StoreUnavailableException("A blob was deleted during a read.") : chunk;
+            yield return chunk.IsEmpty ? throw new StoreUnavailableException("The blob has been deleted.") : chunk;
             offset += chunk.Length;
         }
     }

@@ -1,7 +1,9 @@
 using System.Text;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Http;
+using MailCluster.Shared;
 using Microsoft.Net.Http.Headers;
 
 namespace MailCluster.Jmap.Blobs;
@@ -10,6 +12,9 @@ namespace MailCluster.Jmap.Blobs;
 internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSettings settings) : JmapFeature
 {
     public const string UnknownType = "application/octet-stream";
+
+    /// <summary>A download may parse a message. Further ones wait, because a client loads all images at once.</summary>
+    private readonly KeyedSlots<AccountId> _downloads = new(settings.MaxRequestsPerUser);
 
     public override IEnumerable<JmapMethod> Methods => [new("Blob/copy", Capability.Core, CopyAsync)];
 
@@ -113,6 +118,7 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
 
     private async ValueTask<Problem?> DownloadAsync(JmapRequest request, string[] path)
     {
+        await _downloads.EnterAsync(request.User.Account, request.Aborted);
         try
         {
             if (path is not [var accountId, var blobId, .. var name]
@@ -128,6 +134,10 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
         catch (StoreUnavailableException failure) when (failure.IsBodyLost())
         {
             return Problem.NotFound with { Detail = "The content is lost. Ask your administrator for a backup." };
+        }
+        finally
+        {
+            _downloads.Leave(request.User.Account);
         }
     }
 

@@ -47,7 +47,8 @@ internal sealed record BodyValue(string Value, bool IsEncodingProblem, bool IsTr
             length = at;
         }
 
-        return new(text[..length], part.Encoding.Length == 0 || !IsValid(bytes.Span, part.Charset, isWhole), isTruncated);
+        return new(
+            text[..length], part.Encoding.Length == 0 || !IsValid(bytes.Span, part.Charset, isWhole), isTruncated);
     }
 
     public JsonObject ToJson() =>

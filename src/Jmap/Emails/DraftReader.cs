@@ -62,14 +62,15 @@ internal sealed partial class DraftReader(JsonFields email)
     private static string? ReadParameter(JsonFields fields, string name, bool isToken = false)
     {
         var text = fields.Text(name) ?? "";
-        var isValid = text.Length <= ParameterLengthMax && (isToken ? Token().IsMatch(text) : !text.Any(char.IsControl));
+        var isValid = text.Length <= ParameterLengthMax
+            && (isToken ? Token().IsMatch(text) : !text.Any(char.IsControl));
         RefuseIf(!isValid, fields, name, "is too long, or has a character that is not allowed");
         return isValid && text.Length > 0 ? text : null;
     }
 
     private static ContentType ReadType(JsonFields fields, OrderedDictionary<string, string> header, string fallback)
     {
-        var (text, charset) = (ReadParameter(fields, "type"), ReadParameter(fields, "charset", isToken: true));
+        var (text, charset) = (ReadParameter(fields, "type"), ReadParameter(fields, "charset"));
         if (header.Remove("Content-Type", out var written))
         {
             RefuseIf((text ?? charset) is not null, fields, "header:Content-Type", "cannot accompany type or charset");
@@ -163,7 +164,8 @@ internal sealed partial class DraftReader(JsonFields email)
         var (partId, blobId, header) = (fields.Text("partId"), fields.Text("blobId"), ReadHeader(fields, null));
         var children = fields.Objects("subParts") is [_, ..] subParts ? ReadParts(subParts, property) : null;
         var type = ReadType(fields, header, requiredType
-            ?? (children is not null ? "multipart/mixed" : partId is not null ? "text/plain" : BlobFeature.UnknownType));
+            ?? (children is not null ? "multipart/mixed"
+                : partId is not null ? "text/plain" : BlobFeature.UnknownType));
         var text = partId is null ? null : _values.GetValueOrDefault(partId);
         RefuseIf(
             new object?[] { partId, blobId, children }.Count(static content => content is not null) != 1, fields,
@@ -186,8 +188,12 @@ internal sealed partial class DraftReader(JsonFields email)
         Report(fields, property);
         BlobIds.AddRange(blobId is null ? [] : [blobId]);
         _textLength += text?.Length ?? 0;
-        _headerOctets += type.ToString(Encoding.UTF8, encode: true).Length + header.Values.Sum(static one => one.Length);
-        return new(type) { Fields = header, Children = children, Text = text, BlobId = blobId, IsEmbedded = isEmbedded };
+        _headerOctets +=
+            type.ToString(Encoding.UTF8, encode: true).Length + header.Values.Sum(static one => one.Length);
+        return new(type)
+        {
+            Fields = header, Children = children, Text = text, BlobId = blobId, IsEmbedded = isEmbedded,
+        };
     }
 
     /// <param name="root">The outermost part if the fields are those of the Email, and null for a part.</param>

@@ -85,7 +85,8 @@ internal sealed class EmailContents(IMailStore store, MessageCache cache)
             catch (StoreUnavailableException failure) when (failure.IsBodyLost())
             {
                 var notice = await MessageText.OfLostAsync(store.Bodies, row);
-                goesOn = await use(index, (await EmailContent.ReadAsync(notice, await OutlineReader.ReadAsync(notice)))!);
+                var content = await EmailContent.ReadAsync(notice, await OutlineReader.ReadAsync(notice));
+                goesOn = await use(index, content!);
             }
         }
 

@@ -61,7 +61,8 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
     {
         var ids = call.Arguments.Require("blobIds").Texts("blobIds") ?? [];
         var projection = new EmailProjection(call, call.Arguments.Texts("properties") ?? EmailProjection.ParseDefaults);
-        if ((call.Arguments.CheckArguments() ?? (ids.Length > CoreFeature.MaxObjectsInGet ? TooMany : null)) is { } error)
+        if ((call.Arguments.CheckArguments() ?? (ids.Length > CoreFeature.MaxObjectsInGet ? TooMany : null))
+            is { } error)
         {
             return error;
         }

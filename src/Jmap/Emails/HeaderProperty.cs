@@ -67,7 +67,8 @@ internal sealed record HeaderProperty(string Field, HeaderForm Form, bool IsAll 
         {
             [] or ["asRaw"] => new(name, HeaderForm.Raw, isAll),
             [var suffix] when Suffixes.TryGetValue(suffix, out var form) && (!Defined.TryGetValue(name, out var own)
-                || own == (form == HeaderForm.GroupedAddresses ? HeaderForm.Addresses : form)) => new(name, form, isAll),
+                || own == (form == HeaderForm.GroupedAddresses ? HeaderForm.Addresses : form)) =>
+                    new(name, form, isAll),
             _ => null,
         };
     }

@@ -14,6 +14,9 @@ namespace MailCluster.Jmap.Emails;
 /// <param name="charset">The likely charset of fields that are not UTF-8.</param>
 internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? charset)
 {
+    /// <summary>Further addresses or ids of a field are left out, so that a sender cannot fill a response.</summary>
+    public const int ItemsMax = 1000;
+
     private static readonly SearchValues<char> Specials = SearchValues.Create("()<>[]:;@\\,\" \t");
 
     public int Length => header.Length;
@@ -85,9 +88,12 @@ internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? 
             .Append(MailText.Decode(FieldText.Bytes(raw[end..next]), null, FindHint));
     }
 
+    private static IEnumerable<WrittenAddress> Split(ReadOnlySpan<byte> value) =>
+        AddressField.Parse(FieldText.Unfold(value)).Take(ItemsMax);
+
     private static JsonArray? ReadBracketed(string text) => CommentOrBracketed().Matches(text)
         .Select(static match => string.Concat(match.Groups[1].Value.Split(' ', '\t', '\r', '\n', '\0')))
-        .Where(static item => item.Length > 0).ToJson() is { Count: > 0 } items ? items : null;
+        .Where(static item => item.Length > 0).Take(ItemsMax).ToJson() is { Count: > 0 } items ? items : null;
 
     [GeneratedRegex(@"\([^()]*\)|<([^<>]*)>")]
     private static partial Regex CommentOrBracketed();
@@ -103,16 +109,16 @@ internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? 
         HeaderForm.Raw => Encoding.UTF8.GetString(value.TrimEnd("\r\n"u8)).Replace("\0", "", StringComparison.Ordinal),
         HeaderForm.Text => Decode(string.Concat(Encoding.Latin1.GetString(value).Split('\r', '\n')).TrimStart(' ')),
         HeaderForm.Addresses => new JsonArray(
-            [.. AddressField.Parse(FieldText.Unfold(value)).Where(static one => one.Host is not null).Select(ToJson)]),
-        HeaderForm.GroupedAddresses => ReadGroups(FieldText.Unfold(value)),
+            [.. Split(value).Where(static one => one.Host is not null).Select(ToJson)]),
+        HeaderForm.GroupedAddresses => ReadGroups(value),
         HeaderForm.Date => DateUtils.TryParse(FieldText.Unfold(value), out var date) ? date.ToDate() : null,
         _ => ReadBracketed(Encoding.UTF8.GetString(value)),
     };
 
-    private JsonArray ReadGroups(string raw)
+    private JsonArray ReadGroups(ReadOnlySpan<byte> value)
     {
         var (groups, members) = (new JsonArray(), (JsonArray?)null);
-        foreach (var address in AddressField.Parse(raw))
+        foreach (var address in Split(value))
         {
             if (address.Host is null)
             {

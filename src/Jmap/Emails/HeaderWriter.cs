@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using System.Text.Unicode;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Text;
 using MimeKit.Utils;
@@ -18,8 +19,8 @@ internal static partial class HeaderWriter
     /// <summary>RFC 5322 §2.1.1.</summary>
     private const int LineOctetsMax = 998;
 
-    /// <summary>This many characters fit into an encoded word, even if each takes four bytes.</summary>
-    private const int CharactersPerWord = 11;
+    /// <summary>An encoded word of this many bytes fits into the first line of the usual fields.</summary>
+    private const int OctetsPerWord = 39;
 
     /// <summary>Returns the field with its line ending, or null if the value is invalid for the form.</summary>
     public static string? Write(string name, HeaderForm form, JsonNode? value)
@@ -85,17 +86,22 @@ internal static partial class HeaderWriter
     private static string Encode(string text, bool isPhrase)
     {
         text = Controls().Replace(text, " ");
-        if (text.Contains("=?", StringComparison.Ordinal) || LongWord().IsMatch(text))
+        if (Ascii.IsValid(text) && !text.Contains("=?", StringComparison.Ordinal) && !LongWord().IsMatch(text))
         {
-            // MimeKit would leave text that looks like an encoded word, and that a reader would decode.
-            return string.Join(' ', text.EnumerateRunes().Chunk(CharactersPerWord).Select(static runes =>
-                $"=?utf-8?b?{Convert.ToBase64String(Encoding.UTF8.GetBytes(string.Concat(runes)))}?="));
+            return isPhrase && !Atoms().IsMatch(text) ? MimeUtils.Quote(text) : text;
         }
 
-        return !Ascii.IsValid(text)
-            ? Encoding.ASCII.GetString(
-                isPhrase ? Rfc2047.EncodePhrase(Encoding.UTF8, text) : Rfc2047.EncodeText(Encoding.UTF8, text))
-            : isPhrase && !Atoms().IsMatch(text) ? MimeUtils.Quote(text) : text;
+        // MimeKit's encoder writes words that are too long, or that touch a quoted string.
+        var (words, bytes) = (new List<string>(), new byte[OctetsPerWord]);
+        var id = isPhrase ? "" : ListId().Match(text).Value;
+        for (var rest = text.AsSpan(..^id.Length); !rest.IsEmpty;)
+        {
+            _ = Utf8.FromUtf16(rest, bytes, out var read, out var written);
+            words.Add($"=?utf-8?b?{Convert.ToBase64String(bytes, 0, written)}?=");
+            rest = rest[read..];
+        }
+
+        return string.Join(' ', words) + id;
     }
 
     private static string Fold(string name, string value)
@@ -126,6 +132,10 @@ internal static partial class HeaderWriter
 
     [GeneratedRegex(@"(?<![!-~])[!-~]{400}|(?<![ \t])[ \t]{80}")]
     private static partial Regex LongWord();
+
+    /// <summary>The end of a List-Id must not be encoded (RFC 2919 §3).</summary>
+    [GeneratedRegex(@" <[A-Za-z0-9._-]{1,255}>\z")]
+    private static partial Regex ListId();
 
     [GeneratedRegex(@"^(?>[\w'-]+ ?)*\z")]
     private static partial Regex Atoms();

@@ -7,7 +7,7 @@ internal sealed class Highlighter(IEnumerable<string> words)
 {
     private const int PreviewOctetsMax = 255;
 
-    /// <summary>A preview has up to this many characters before the first match. Each takes at most five bytes.</summary>
+    /// <summary>The characters of a preview before the first match. Each takes at most five bytes.</summary>
     private const int LeadMax = 32;
 
     /// <summary>Further words are not marked, because each one is searched for in every text.</summary>
@@ -33,7 +33,8 @@ internal sealed class Highlighter(IEnumerable<string> words)
             return null;
         }
 
-        var start = first <= LeadMax ? 0 : text.IndexOf(' ', first - LeadMax, LeadMax) is >= 0 and var at ? at + 1 : first;
+        var start = first <= LeadMax ? 0
+            : text.IndexOf(' ', first - LeadMax, LeadMax) is >= 0 and var at ? at + 1 : first;
         return Mark(text, start, PreviewOctetsMax);
     }
 

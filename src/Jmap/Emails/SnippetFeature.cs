@@ -54,15 +54,17 @@ internal sealed class SnippetFeature(EmailContents contents) : JmapFeature
         var found = await account.FindEmailsAsync(bodies);
         var rows = bodies.Where(found.ContainsKey).Select(body => found[body].Message).ToArray();
         var (filter, list, fits) = (call.Arguments.Map("filter"), new JsonArray(), true);
-        var (inSubject, inBody) = (new Highlighter(WordsOf(filter, "subject")), new Highlighter(WordsOf(filter, "body")));
+        var inSubject = new Highlighter(WordsOf(filter, "subject"));
+        var inBody = new Highlighter(WordsOf(filter, "body"));
         await contents.ReadAsync(
             rows, ContentNeeds.CachedFields | (inBody.HasWords ? ContentNeeds.PartTexts : ContentNeeds.None),
             async (index, content) =>
             {
+                var subject = content.Header!.Read(HeaderProperty.Named["subject"]).AsText();
                 list.Add((JsonNode)new JsonObject
                 {
                     ["emailId"] = Ids.Of(rows[index].Body),
-                    ["subject"] = inSubject.MarkAll(content.Header!.Read(HeaderProperty.Named["subject"]).AsText() ?? ""),
+                    ["subject"] = inSubject.MarkAll(subject ?? ""),
                     ["preview"] = inBody.HasWords ? await FindPreviewAsync(content, inBody) : null,
                 });
                 return fits = call.Request.TryReserve(list[^1].Weigh());

@@ -39,6 +39,15 @@ public sealed class CachedFormTests
     }
 
     [Fact]
+    public async Task The_cached_outline_format_is_frozen()
+    {
+        var bodies = new StoredMessages();
+        var outline = await OutlineReader.ReadAsync(new(bodies, bodies.Add(Header + Body)));
+        Assert.Equal("55515C06347B286B", HashOf(CachedForm.Of(outline)));
+        Assert.Equal(outline, CachedForm.Outline(CachedForm.Of(outline)));
+    }
+
+    [Fact]
     public async Task The_full_text_terms_are_frozen()
     {
         var bodies = new StoredMessages();
