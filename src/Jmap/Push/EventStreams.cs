@@ -20,7 +20,7 @@ internal sealed class EventStreams(
 
     /// <summary>
     /// A silent stream gets a comment this often, which finds dead connections and keeps those through a proxy open.
-    /// Its token is checked as often.
+    /// Its login is checked at least as often.
     /// </summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(50);
 
@@ -78,7 +78,8 @@ internal sealed class EventStreams(
         await request.Http.Response.Body.FlushAsync(session.Ended);
         var (password, lastEvent, lastCheck) = (request.User.Password, time.GetTimestamp(), time.GetTimestamp());
         var interval = ping > 0 ? TimeSpan.FromSeconds(ping) : TimeSpan.MaxValue;
-        while (await watches.Logins.RunAsync(request.User, password, UserSwitches.Jmap) is (null, var renewed))
+        while (await watches.Logins.RunAsync(request.User, password, UserSwitches.Jmap) is (null, var renewed)
+            && !await HasTokenEndedAsync(request))
         {
             var states = await watch.ReadAsync(session.Ended);
             (var changed, known, password) = (states.Except(known).ToArray(), states, renewed);
@@ -90,13 +91,12 @@ internal sealed class EventStreams(
                 session.LastActive = lastEvent = time.GetTimestamp();
             }
 
-            var isCheckDue = time.GetElapsedTime(lastCheck) >= CheckInterval;
-            if ((closes && changed.Length > 0) || (isCheckDue && await HasTokenEndedAsync(request)))
+            if (closes && changed.Length > 0)
             {
                 return;
             }
 
-            if (isCheckDue)
+            if (time.GetElapsedTime(lastCheck) >= CheckInterval)
             {
                 lastCheck = time.GetTimestamp();
                 await WriteAsync(":");

@@ -22,6 +22,8 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
 
     internal List<RunningNode> All { get; } = [];
 
+    internal bool IsTrial { get; init; }
+
     internal PushService Push { get; } = new();
 
     public async ValueTask InitializeAsync()
@@ -62,7 +64,7 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
                 ["Imap:Bindings:0:Name"] = "imap", ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Imap:LoginType"] = "PlainTextLogin", ["Junk:Classifier:Enabled"] = "true",
                 ["Webhooks:AllowedNetworks:0"] = $"{PushService.Allowed}/32",
-                ["Outbound:AuthorityFile"] = Push.AuthorityFile,
+                ["Outbound:AuthorityFile"] = Push.AuthorityFile, ["Restore:Trial"] = IsTrial ? "true" : "false",
             },
         };
         if (_database is not null)

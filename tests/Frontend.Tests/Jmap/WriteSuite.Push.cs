@@ -254,7 +254,7 @@ public abstract partial class WriteSuite
         return id;
     }
 
-    private static async Task<JsonNode> CreateSubscriptionAsync(JmapClient user, string fields)
+    protected static async Task<JsonNode> CreateSubscriptionAsync(JmapClient user, string fields)
     {
         var set = await CallAsync(user, "PushSubscription/set", $"'create':('c':('deviceClientId':'d',{fields}))");
         return (set["created"] ?? set["notCreated"])!["c"]!;

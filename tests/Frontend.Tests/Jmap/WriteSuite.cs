@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Jobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Storage.Stores;
 using MailCluster.Testing;
@@ -8,7 +9,20 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Jmap;
 
-public sealed class SqliteWriteTests(SqliteWriteNodes nodes) : WriteSuite(nodes), IClassFixture<SqliteWriteNodes>;
+public sealed class SqliteWriteTests(SqliteWriteNodes nodes) : WriteSuite(nodes), IClassFixture<SqliteWriteNodes>
+{
+    [Fact]
+    public async Task A_trial_restore_takes_no_subscription_and_pauses_the_sender()
+    {
+        await using var trial = new SqliteWriteNodes { IsTrial = true };
+        await trial.InitializeAsync();
+        using var ann = await trial.NewUserAsync();
+        Assert.Equal("forbidden", (string?)(await CreateSubscriptionAsync(ann, $"'url':'{trial.Push.Url}/a'"))["type"]);
+        Assert.Contains(
+            trial.All[0].Node.Services.GetRequiredService<JobRunner>().Statuses,
+            status => status is { Job.Name: "jmap-push", State: JobState.Paused });
+    }
+}
 
 /// <summary>This part tests Email/set, import and copy. JSON is written with ' for " and with ( ) for braces.</summary>
 public abstract partial class WriteSuite(WriteNodes nodes)

@@ -68,6 +68,7 @@ public abstract class SignOnNode(bool isCluster) : ManagedNode(isCluster, hasMas
     {
         (settings["Sieve:Bindings:0:Name"], settings["Sieve:Bindings:0:Endpoint"]) = ("sieve", "127.0.0.1:0");
         (settings["Web:Bindings:0:Name"], settings["Dav:AllowPlainHttp"]) = ("web", "true");
+        settings["Jmap:Enabled"] = settings["Jmap:AllowPlainHttp"] = "true";
         settings["Smtp:Bindings:1:TarpitInterval"] = settings["Smtp:Bindings:1:AuthTarpitInterval"] = "00:00:00";
         (settings["Accounts:MaxLogonDelay"], settings["Accounts:MaxLogonFailuresPerSource"]) = ("00:00:00", "10000");
         settings["Accounts:MaxLogonFailuresPerUser"] = $"{FailuresPerUserMax}";

@@ -279,6 +279,18 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
         Assert.Empty(other.Requests);
     }
 
+    [Fact]
+    public async Task A_Jmap_event_stream_ends_when_its_token_is_no_longer_valid()
+    {
+        using var client = new HttpClient { BaseAddress = node.Web };
+        client.DefaultRequestHeaders.Authorization = new("Bearer", _provider.TokenOf(Ann));
+        using var events = new StreamReader(await client.GetStreamAsync("jmap/events?types=Email&ping=1", Cancelled));
+        Assert.Equal("event: ping", await events.ReadLineAsync(Cancelled));
+
+        await node.SetAsync(_domain, new(_provider.Issuer, "console", TestProvider.Secret, "another-audience"));
+        await events.ReadToEndAsync(Cancelled).WaitAsync(TimeSpan.FromMinutes(2), Cancelled);
+    }
+
     private async Task<HttpStatusCode> DavAsync(string token, string? host = null, string? owner = null)
     {
         using var client = new HttpClient { BaseAddress = node.Web };
