@@ -55,7 +55,7 @@ internal static class ListenerServices
         services.AddSingleton<Logins>().AddSingleton<LoginWatch>().AddMessages();
         services.AddSingleton<EdgeServices>().AddSingleton<Connections>().AddSingleton<LoginDependencies>();
         services.AddSingleton<SmtpDependencies>().AddSingleton<Pop3Dependencies>().AddSingleton<ImapDependencies>();
-        services.AddSingleton<SieveDependencies>();
+        services.AddSingleton<SieveDependencies>().AddSingleton<Intake.ISubmissions, ListenerSubmissions>();
         services.AddSingleton<MailTransport>().AddSingleton<MailEdges>();
         services.AddHostedService(provider => provider.GetRequiredService<MailEdges>()).AddHostedService<EdgeDrain>();
     }

@@ -6,6 +6,7 @@ using MailCluster.Intake.Inspection;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
+using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 
@@ -19,6 +20,9 @@ internal sealed record IntakeClient(
     IPEndPoint Endpoint, bool IsHost, bool IsGateway, bool ChecksSenders, ImmutableArray<IMessageInspector> Inspectors)
 {
     public string Source { get; } = SpecialNetworks.Plain(Endpoint.Address).ToString();
+
+    /// <inheritdoc cref="Submission.FilesCopyIn"/>
+    public AccountId? FilesCopyIn { get; init; }
 
     /// <summary>Null without a login.</summary>
     public SubmissionPolicy? Sending { get; set; }

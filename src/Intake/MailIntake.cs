@@ -101,7 +101,8 @@ internal sealed class MailIntake(
             Source = client.Source,
             Span = mail.Span,
             Note = client.Sending?.Note,
-            SharedSender = client.Sending?.SharedMailbox,
+            SharedSender = client.Sending?.SharedMailbox is { } shared && shared.Id == client.FilesCopyIn
+                ? shared with { CopiesSent = false } : client.Sending?.SharedMailbox,
             Origin = inspected is null
                 ? ArrivalOrigin.Of(envelope, client.IsHost) : ArrivalOrigin.Of(inspected, envelope.From),
         };

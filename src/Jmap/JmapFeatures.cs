@@ -19,6 +19,8 @@ internal sealed class JmapFeatures(IServiceProvider node, JmapSettings settings)
         typeof(Queries.QueryFeature),
         typeof(Changes.ChangeFeature),
         typeof(Push.PushFeature),
+        typeof(Sending.SubmissionFeature), typeof(Sending.IdentityFeature), typeof(Sending.VacationFeature),
+        typeof(Sieve.SieveFeature), typeof(Quotas.QuotaFeature),
     ];
 
     private readonly Dictionary<Type, object> _instances = new() { [typeof(JmapSettings)] = settings };

@@ -14,6 +14,12 @@ public sealed record AutoReply(string Subject, string Text, DateTimeOffset? From
     /// <summary>The IANA time zone in which the user chose the days, or null for UTC.</summary>
     internal string? TimeZone { get; init; }
 
+    /// <summary>An alternative to the text, or null.</summary>
+    internal string? Html { get; init; }
+
+    /// <summary>A JSON object with the exact values of a JMAP client, such as a text that it left out.</summary>
+    internal string? AsGiven { get; init; }
+
     /// <summary>The reply is kept for later, and is not sent.</summary>
     internal bool IsOff { get; init; }
 

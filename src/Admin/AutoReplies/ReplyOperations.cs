@@ -13,6 +13,9 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     /// <summary>A reply must fit into the first 64 KiB of a body, even if encoding triples its size.</summary>
     public const int TextOctetsMax = 16 * 1024;
 
+    /// <summary>The text and the HTML together, with CRLF. They are sent in base64.</summary>
+    private const int AlternativesOctetsMax = 40 * 1024;
+
     /// <summary>The encoded subject must fit into one header line (RFC 5322 §2.1.1).</summary>
     public const int SubjectLengthMax = 200;
 
@@ -36,10 +39,25 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     public Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
         FindForChange(caller, address, isOn: true, cancellationToken).Validate(() => Check(reply))
-        .RunAsync(account => ChangeAsync(
+        .RunAsync(async account => await ChangeAsync(
             caller, account,
-            new(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until) { TimeZone = reply.TimeZone },
+            new(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until)
+            {
+                TimeZone = reply.TimeZone,
+
+                // Most readers see only the HTML, so it must not outlive the text that it repeats.
+                Html = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is { } old
+                    && old.Text.ReplaceLineEndings() == reply.Text.ReplaceLineEndings() ? old.Html : null,
+            },
             cancellationToken));
+
+    /// <summary>Replaces the whole reply, which may be off and may have HTML.</summary>
+    public Task<Refusal?> ReplaceAsync(
+        Caller caller, string address, AutoReply reply, CancellationToken cancellationToken) =>
+        FindForChange(caller, address, !reply.IsOff, cancellationToken)
+        .Validate(() => Check(new(reply.Text, reply.Subject, reply.From, reply.Until))
+            ?? CheckHtml(reply.Text, reply.Html))
+        .RunAsync(account => ChangeAsync(caller, account, reply, cancellationToken));
 
     /// <summary>Turns the reply on or off. Its text and its period are kept.</summary>
     public Task<Refusal?> SwitchAsync(Caller caller, string address, bool isOn, CancellationToken cancellationToken) =>
@@ -59,7 +77,7 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     public static Refusal? Check(ReplyView reply)
     {
         if (string.IsNullOrWhiteSpace(reply.Text) || Encoding.UTF8.GetByteCount(reply.Text) > TextOctetsMax
-            || reply.Text.Any(static character => char.IsControl(character) && character is not ('\r' or '\n' or '\t')))
+            || reply.Text.Any(IsForbidden))
         {
             return Refusal.Invalid(
                 "The text",
@@ -87,6 +105,15 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             : null;
     }
 
+    public static Refusal? CheckHtml(string text, string? html) => html is not null && (html.Any(IsForbidden)
+        || Encoding.UTF8.GetByteCount((text + html).ReplaceLineEndings("\r\n")) > AlternativesOctetsMax)
+        ? Refusal.Invalid(
+            "The HTML", $"Use at most {AlternativesOctetsMax} bytes with the text, and no control characters.")
+        : null;
+
+    public static bool IsForbidden(char character) =>
+        char.IsControl(character) && character is not ('\r' or '\n' or '\t');
+
     private GuardedLookup<AccountRecord> FindForChange(
         Caller caller, string address, bool isOn, CancellationToken cancellationToken) => lookup.User(
         caller, Permission.ChangeMailbox, isOn ? MemberTask.StartReply : MemberTask.Reply, address, cancellationToken);
@@ -99,7 +126,8 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
         var action = reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set";
         using var audit = caller.Audit(action, account)
             .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
-            .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until);
+            .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until)
+            .Set("html", old?.Html, reply?.Html);
         if (!await replies.SetAsync(account.Id.Mailbox, reply, cancellationToken))
         {
             return Refusal.NotFound("user", account.Address);

@@ -44,7 +44,8 @@ internal static class SettingChecks
         return table.Name switch
         {
             "auto_reply" => ReplyOperations.Check(
-                new(row["text"], row["subject"]) { TimeZone = row.GetValueOrDefault("time_zone") }) is null,
+                new(row["text"], row["subject"]) { TimeZone = row.GetValueOrDefault("time_zone") }) is null
+                && ReplyOperations.CheckHtml(row["text"], row.GetValueOrDefault("html")) is null,
             "user_sender" or "tenant_sender" => SenderPattern.Normalize(row["pattern"]) == row["pattern"],
             "annotation" => Annotation.Normalize(row["name"], isPrefix: false) == row["name"]
                 && Annotation.IsWritable(row["name"], isOfServer: row["folder"].Length == 0),

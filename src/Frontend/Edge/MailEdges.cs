@@ -52,6 +52,11 @@ internal sealed class MailEdges(
         return Task.CompletedTask;
     }
 
+    /// <summary>Returns the current settings of the named submission listener, or for null of the first one.</summary>
+    public SmtpBinding? FindSubmission(string? name) =>
+        _bindings.Values.Select(static binding => binding.Value).OfType<SmtpBinding>().FirstOrDefault(binding =>
+            binding.Session.Role == Shared.Smtp.SmtpRole.Submission && (name is null || binding.Edge.Name == name));
+
     /// <summary>Gives new connections the new settings. The listeners must be the same as at the start.</summary>
     public void Reload(MailClusterOptions reloaded)
     {

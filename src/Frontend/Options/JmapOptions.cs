@@ -18,7 +18,9 @@ internal sealed record JmapOptions
     /// <summary>The default is the minimum that RFC 8620 §2 suggests.</summary>
     public long MaxUploadSize { get; init; } = 50_000_000;
 
-    internal static JmapOptions Read(OptionReader reader)
+    public string? SubmissionBinding { get; init; }
+
+    internal static JmapOptions Read(OptionReader reader, SmtpOptions smtp)
     {
         var preset = new JmapOptions();
         return new()
@@ -30,12 +32,27 @@ internal sealed record JmapOptions
             AllowPlainHttp = reader.Flag("AllowPlainHttp", preset.AllowPlainHttp,
                 "Accepts logins on requests that are not known to have used HTTPS. Set it only for tests."),
             AllowedOrigins = ReadOrigins(reader),
+            SubmissionBinding = ReadSubmissionBinding(reader, smtp),
             MaxRequestsPerUser = reader.Number("MaxRequestsPerUser", preset.MaxRequestsPerUser, 1, 1000,
                 "How many API requests of one user this node handles at once, and how many uploads. Further ones "
                 + "get 429."),
             MaxUploadSize = reader.Size("MaxUploadSize", preset.MaxUploadSize, 1024, int.MaxValue,
                 "The maximum size of an uploaded file, in bytes."),
         };
+    }
+
+    private static string? ReadSubmissionBinding(OptionReader reader, SmtpOptions smtp)
+    {
+        var name = reader.OptionalText("SubmissionBinding",
+            "The name of the submission listener whose limits, allowed users and milters apply to mail that is sent "
+            + "by JMAP. If null, it is the first one in Smtp.Bindings.");
+        if (name is not null
+            && !smtp.Bindings.Any(one => one.Name == name && one.Role == Shared.Smtp.SmtpRole.Submission))
+        {
+            reader.Fault("SubmissionBinding", "the name of a listener in Smtp.Bindings with the role Submission");
+        }
+
+        return name;
     }
 
     private static ImmutableArray<string> ReadOrigins(OptionReader reader)

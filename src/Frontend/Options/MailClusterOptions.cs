@@ -130,12 +130,13 @@ public sealed record MailClusterOptions
             node = node with { DataDirectory = dataDirectory };
         }
 
+        SmtpOptions smtp;
         return WithRspamd(new()
         {
             Node = node,
             Store = reader.Section("Store", "The database that stores mail and accounts.", StoreOptions.Read),
             Tls = reader.Section("Tls", "The TLS certificates, which all listeners share.", TlsOptions.Read),
-            Smtp = reader.Section("Smtp",
+            Smtp = smtp = reader.Section("Smtp",
                 "Receiving mail over SMTP, from other servers and from users.", SmtpOptions.Read),
             Junk = reader.Section("Junk",
                 "Junk filters that learn from users. Use the same settings on all nodes.", LearningOptions.Read),
@@ -178,7 +179,7 @@ public sealed record MailClusterOptions
                 "The public web listeners for the console, the admin API and client discovery.", WebOptions.Read),
             Console = reader.Section("Console", "The web console's name, logo and sessions.", ConsoleOptions.Read),
             Dav = reader.Section("Dav", "Calendars and contacts over CalDAV and CardDAV.", DavOptions.Read),
-            Jmap = reader.Section("Jmap", "Mail over JMAP.", JmapOptions.Read),
+            Jmap = reader.Section("Jmap", "Mail over JMAP.", section => JmapOptions.Read(section, smtp)),
             Log = reader.Section("Log", "The log, which is written to standard output.", LogOptions.Read),
             Telemetry = reader.Section(
                 "Telemetry",

@@ -12,7 +12,7 @@ namespace MailCluster.Intake.Inspection;
 /// <param name="sending">Is told of the address for which the user needed a send-as grant.</param>
 internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy sending) : IMessageInspector
 {
-    private static readonly InspectionVerdict.Refuse NotYours =
+    public static readonly InspectionVerdict.Refuse NotYours =
         new(new SmtpReply(550, "5.7.1", "The address in From: is not one of yours"));
 
     public async ValueTask<InspectionVerdict> InspectAsync(ArrivedMessage message, CancellationToken cancellationToken)

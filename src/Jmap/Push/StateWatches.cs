@@ -3,7 +3,10 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Records;
 using MailCluster.Shared.Sasl;
+using MailCluster.Shared.Sieve;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Jmap.Push;
 
@@ -16,10 +19,11 @@ internal sealed class StateWatches : IDisposable
     private readonly SemaphoreSlim _listings = new(4);
     private readonly AccessDependencies _access;
     private readonly EmailIndexer _indexer;
+    private readonly JmapFeatures _features;
 
-    public StateWatches(AccessDependencies access, EmailIndexer indexer, Delegations delegations)
+    public StateWatches(AccessDependencies access, EmailIndexer indexer, Delegations delegations, JmapFeatures features)
     {
-        (_access, _indexer) = (access, indexer);
+        (_access, _indexer, _features) = (access, indexer, features);
         Logins = new(access.Directory, access.Store.Directory, delegations);
         access.Store.Directory.Noticed += OnNoticed;
     }
@@ -27,6 +31,9 @@ internal sealed class StateWatches : IDisposable
     public LoginCheck Logins { get; }
 
     public OpenFolders Folders => _access.Folders;
+
+    /// <summary>It is created on first use, because this class is created while the node starts.</summary>
+    private RecordStates Records => field ??= _features.GetRequiredService<RecordStates>();
 
     /// <inheritdoc cref="StateWatch"/>
     public StateWatch Add(SaslIdentity user, Func<string, bool> wants, Action wake)
@@ -64,7 +71,7 @@ internal sealed class StateWatches : IDisposable
             return [];
         }
 
-        Dictionary<string, string> states = [];
+        var states = await Records.ReadAsync(account, wants);
         (states["Email"], states["Thread"]) = (mail.EmailState, mail.ThreadState);
         (states["EmailDelivery"], states["Mailbox"]) = (mail.DeliveryState, withCounts ? mail.MailboxState : "");
         return [.. states.Where(one => wants(one.Key)).Select(one => new TypeState(account.Id, one.Key, one.Value))];
@@ -81,6 +88,11 @@ internal sealed class StateWatches : IDisposable
         if (ChangeTopic.ConcernsUsers(name) && !_watches.IsEmpty)
         {
             _ = Task.Run(() => DoubtAsync(name));
+        }
+        else if (SieveNotice.Parse(name) is { Level: SieveLevel.User, Id: var mailbox }
+            && _watches.FirstOrDefault(one => one.Key.User.Mailbox.Value == mailbox).Key is { } watch)
+        {
+            _ = Task.Run(() => Records.Scripts.PublishAsync(NewRequest(watch.User, default).Primary));
         }
     }
 

@@ -69,6 +69,9 @@ internal sealed class SubmissionFilter : IHeaderFilter
         ResentMessageId,
     }
 
+    /// <summary>Also removes <see cref="Mailboxes.DeliveryFields"/>, from a message that is sent again.</summary>
+    public bool DropsDeliveryFields { get; init; }
+
     public bool IsOver => _state == State.Body && _output.WrittenCount == 0;
 
     /// <summary>The Resent- fields of the message. An invalid one that was removed counts as Other.</summary>
@@ -133,7 +136,7 @@ internal sealed class SubmissionFilter : IHeaderFilter
         return !name.IsEmpty;
     }
 
-    private static (Field Field, ResentFields Resent) Classify(ReadOnlySpan<byte> name)
+    private (Field Field, ResentFields Resent) Classify(ReadOnlySpan<byte> name)
     {
         Span<byte> lower = stackalloc byte["resent-message-id".Length];
         if (Ascii.ToLower(name, lower, out var length) != OperationStatus.Done)
@@ -152,6 +155,9 @@ internal sealed class SubmissionFilter : IHeaderFilter
             _ when rest.SequenceEqual("message-id"u8) => (isResent ? Field.ResentMessageId : Field.MessageId, other),
             _ when whole.SequenceEqual("resent-from"u8) => (Field.Other, ResentFields.From),
             _ when whole.SequenceEqual("return-path"u8) || whole.SequenceEqual("content-length"u8) =>
+                (Field.Transport, ResentFields.None),
+            _ when DropsDeliveryFields
+                && (whole.SequenceEqual("delivered-to"u8) || whole.SequenceEqual("x-original-to"u8)) =>
                 (Field.Transport, ResentFields.None),
             _ when rest.SequenceEqual("to"u8) || rest.SequenceEqual("cc"u8) || rest.SequenceEqual("sender"u8) =>
                 (Field.Other, other),

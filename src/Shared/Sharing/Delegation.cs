@@ -40,7 +40,7 @@ internal sealed record Delegation(AccountId Account, string Address, AccessRight
     }
 
     /// <summary>A filter can redirect and reply in the mailbox's name, so ManageSieve also needs SendAs.</summary>
-    private static string? FindMissingRight(AccessRights rights, UserSwitches protocol) => protocol switch
+    public static string? FindMissingRight(AccessRights rights, UserSwitches protocol) => protocol switch
     {
         UserSwitches.Smtp or UserSwitches.Sending =>
             rights.Has(AccessRights.SendAs) ? null : "the member may not send as that mailbox",

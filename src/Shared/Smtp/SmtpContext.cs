@@ -49,6 +49,9 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
     /// <summary>The mechanism of the last AUTH command, even if it failed.</summary>
     public string? Mechanism { get; set; }
 
+    /// <summary>The name for the Received field if the client does not use SMTP, or null.</summary>
+    public string? Protocol { get; set; }
+
     public bool IsDraining { get; set; }
 
     /// <summary>True while the client may use XCLIENT, which it can do once.</summary>
@@ -417,7 +420,7 @@ internal sealed class SmtpContext(SmtpSessionOptions options, SmtpConnection con
 
     private SmtpTransaction Envelope() => new(
         Helo,
-        SmtpProtocolName.Of(IsExtended, Tls is not null, User is not null, IsSmtpUtf8),
+        Protocol ?? SmtpProtocolName.Of(IsExtended, Tls is not null, User is not null, IsSmtpUtf8),
         From,
         Body,
         IsSmtpUtf8,

@@ -118,6 +118,16 @@ public sealed class SmtpSession
         _context.Finish();
     }
 
+    /// <summary>Replaces the greeting, EHLO and AUTH for a user who has logged in by HTTP.</summary>
+    internal void StartAs(SaslIdentity user, string address, List<SmtpEffect> effects)
+    {
+        _context.Begin(effects, default);
+        _context.Greet(System.Text.Encoding.ASCII.GetBytes(TraceHeaders.Literal(address)), isExtended: true);
+        _context.Protocol = _context.Mechanism = "HTTP";
+        Auth.Succeed(_context, user);
+        _context.Finish();
+    }
+
     /// <summary>Returns the reply for a client that is rejected before a session is created.</summary>
     public static SmtpReply Refusal(SmtpGreetingRefusal why) => SmtpReplies.ForGreeting(why).Value;
 

@@ -78,7 +78,7 @@ public static class TraceHeaders
     }
 
     /// <summary>address-literal (RFC 5321 §4.1.3).</summary>
-    private static string Literal(string address) =>
+    internal static string Literal(string address) =>
         address.Contains(':', StringComparison.Ordinal) ? $"[IPv6:{address}]" : $"[{address}]";
 
     /// <summary>date-time (RFC 5322 §3.3).</summary>

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Sending;
 using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Jmap;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 
@@ -10,6 +11,7 @@ namespace MailCluster.Storage.Declarations;
 internal static class PolicyFeatures
 {
     private const string Scripts = "sieve/";
+    private const string ScriptColumns = "name is_active modified content set_by activated_by jmap_id";
     private const string Expires = "the entries expire";
     private const string LearnedAgain = "the filters learn it again";
 
@@ -20,11 +22,25 @@ internal static class PolicyFeatures
             OfUser("auto_replied", "sender").Transient(Expires),
             OfUser("auto_reply", "mailbox").Copied(
                 Authority.Tenant, Text("subject"), Text("text", 65_536), Time("starts"), Time("ends"),
-                Time("paused_ends").OrNull(), Text("time_zone").OrNull(), Person()))
+                Time("paused_ends").OrNull(), Text("time_zone").OrNull(), Person(), Text("html", 65_536).OrNull(),
+                Text("as_given", 131_072).OrNull()))
         {
             Conversion = Conversions.Reply,
             References = [UserReferences.Replies],
         },
+        new(
+            "JMAP identities",
+            OfUser("jmap_identity", "name").Copied(
+                Authority.Tenant, Text("name").Key(), Text("address"), Text("settings", IdentityStore.SettingsMax))
+                with { RowsMax = IdentityStore.RowsMax })
+        {
+            Conversion = Conversions.Identities,
+            References = [UserReferences.Identities],
+        },
+        new(
+            "JMAP submissions and states",
+            OfUser("jmap_submission", "id").Transient(Expires),
+            OfUser("jmap_journal", "type").Transient("clients synchronize again")),
         new("sender list", Senders(OfUser("user_sender", "pattern")), Senders(OfTenant("tenant_sender")))
         {
             Conversion = Conversions.Senders,
@@ -32,8 +48,8 @@ internal static class PolicyFeatures
         },
         new(
             "filters",
-            OfUser("sieve_script", "name").InFiles(Scripts, "name is_active modified content set_by activated_by"),
-            OfTenant("sieve_script").InFiles(Scripts, "name is_active modified content set_by activated_by"),
+            OfUser("sieve_script", "name").InFiles(Scripts, ScriptColumns),
+            OfTenant("sieve_script").InFiles(Scripts, ScriptColumns),
             OfUser("sieve_mark", "hash").Transient(Expires))
         {
             Conversion = Conversions.Filters,

@@ -92,6 +92,10 @@ internal static class Conversions
         new("reply", "Automatic reply", "It keeps its text and its dates."), Address,
         "x.mailbox = o.id AND x.ends <> 0", "auto_reply x");
 
+    public static readonly Conversion Identities = Stays(
+        new("identity", "JMAP identities", "They stay. Check them for a Bcc or Reply-To address."), Address,
+        "x.mailbox = o.id", "jmap_identity x");
+
     public static readonly Conversion Grants = Stays(
         new("grant", "Send-as grants of the mailbox", Stay), "x.address", "x.account = o.id", "send_as x");
 

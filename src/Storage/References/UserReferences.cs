@@ -5,6 +5,8 @@ internal static class UserReferences
 {
     public static readonly AddressUse Replies = new(FindRepliesAsync);
 
+    public static readonly AddressUse Identities = new(FindIdentitiesAsync);
+
     public static readonly AddressUse Meetings = new(FindMeetingsAsync);
 
     public static readonly AddressUse Administrators = new(FindAdministratorsAsync);
@@ -21,6 +23,19 @@ internal static class UserReferences
                 new("reply", "Out-of-office replies", "Their text keeps the old name."),
                 await scan.ListOfUsersAsync(
                     "auto_reply", "mailbox", "x.text", null,
+                    row => row.Text(0) is [_, ..] holder && scan.IsMentioned(holder, row.Text(2))
+                        ? scan.NameOf(holder, report) : null).ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask FindIdentitiesAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (!scan.Change.IsMove && !scan.Change.KeepsAlias)
+        {
+            report.Add(
+                new("identity", "JMAP identities", "Their text keeps the old name."),
+                await scan.ListOfUsersAsync(
+                    "jmap_identity", "mailbox", "x.address || ' ' || x.settings", null,
                     row => row.Text(0) is [_, ..] holder && scan.IsMentioned(holder, row.Text(2))
                         ? scan.NameOf(holder, report) : null).ConfigureAwait(false));
         }

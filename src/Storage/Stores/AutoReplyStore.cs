@@ -13,11 +13,12 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
     private const int SendersMax = 1000;
 
     private const string Set =
-        "INSERT INTO auto_reply (mailbox, subject, text, starts, ends, paused_ends, time_zone, set_by) "
-        + "SELECT id, $2, $3, $4, $5, $6, $7, $8 FROM mailbox "
+        "INSERT INTO auto_reply (mailbox, subject, text, starts, ends, paused_ends, time_zone, set_by, html, as_given) "
+        + "SELECT id, $2, $3, $4, $5, $6, $7, $8, $9, $10 FROM mailbox "
         + "WHERE id = $1 ON CONFLICT (mailbox) DO UPDATE SET subject = excluded.subject, text = excluded.text, "
         + "starts = excluded.starts, ends = excluded.ends, paused_ends = excluded.paused_ends, "
-        + "time_zone = excluded.time_zone, set_by = excluded.set_by";
+        + "time_zone = excluded.time_zone, set_by = excluded.set_by, html = excluded.html, "
+        + "as_given = excluded.as_given";
 
     // Runs before the sender is recorded, so that two nodes lock the rows of a mailbox in the same order.
     private const string Forget =
@@ -36,7 +37,8 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
     public ValueTask<AutoReply?> FindSavedAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(
-                "SELECT subject, text, starts, ends, paused_ends, time_zone, set_by FROM auto_reply WHERE mailbox = $1",
+                "SELECT subject, text, starts, ends, paused_ends, time_zone, set_by, html, as_given "
+                + "FROM auto_reply WHERE mailbox = $1",
                 Read, mailbox.Value),
             cancellationToken);
 
@@ -63,7 +65,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                         Set, mailbox.Value, SpoolText.Storable(reply.Subject), SpoolText.Storable(reply.Text),
                         reply.From?.ToUnixTimeMilliseconds() ?? s_always,
                         reply.IsOff ? 0 : SpoolText.Due(reply.Until), reply.IsOff ? SpoolText.Due(reply.Until) : null,
-                        reply.TimeZone, reply.SetBy).ConfigureAwait(false) == 1;
+                        reply.TimeZone, reply.SetBy, reply.Html, reply.AsGiven).ConfigureAwait(false) == 1;
                 }
 
                 _ = await session.RunAsync("DELETE FROM auto_reply WHERE mailbox = $1", mailbox.Value)
@@ -97,6 +99,8 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
             IsOff = isOff,
             TimeZone = row.IsNull(5) ? null : row.Text(5),
             SetBy = row.Number(6),
+            Html = row.TextOrNull(7),
+            AsGiven = row.TextOrNull(8),
         };
     }
 

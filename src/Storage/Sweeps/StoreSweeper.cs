@@ -1,6 +1,7 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Stores.Jmap;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sweeps;
@@ -112,6 +113,7 @@ internal sealed class StoreSweeper
             (OutboundSql.ForgetSent, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
             (OutboundSql.ForgetOverlapping, OutboundSql.Hour(_time.GetUtcNow() - OutboundSql.SentFor)),
             (OutboundSql.DeleteDomainFailures, Before(OutboundSql.FailureRetention)),
+            (SubmissionStore.DeleteExpired, Before(SubmissionStore.KeepFor)),
         ];
         var isMore = false;
         foreach (var (sql, before) in tables)

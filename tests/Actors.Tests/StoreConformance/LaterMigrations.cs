@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        UndoJmapSending +
         UndoLanguage +
         UndoParties +
         UndoEmailIndex +
@@ -95,6 +96,11 @@ internal static class LaterMigrations
     private const string UndoSubjectsAndMx = "DROP TABLE tenant_trace; DROP TABLE domain_mx; ";
 
     /// <summary>The other tables with this column are dropped.</summary>
+    private const string UndoJmapSending =
+        "DROP TABLE jmap_identity; DROP TABLE jmap_submission; DROP TABLE jmap_journal; "
+        + "ALTER TABLE auto_reply DROP COLUMN html; ALTER TABLE auto_reply DROP COLUMN as_given; "
+        + "ALTER TABLE sieve_script DROP COLUMN jmap_id; ";
+
     private const string UndoPersons = "ALTER TABLE auto_reply DROP COLUMN set_by; DROP TABLE import_ledger; ";
 
     private const string UndoPlans =

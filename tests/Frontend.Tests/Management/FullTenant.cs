@@ -217,6 +217,10 @@ internal sealed record FullTenant(string Name, string AppPassword)
             $"UPDATE administrator SET provider_subject = 'https://id.far.test oid=2' WHERE {OfTenant}",
             $"UPDATE account SET void_before = 1000 WHERE folded = 'ann' AND {OfTenant}",
             $"UPDATE account SET language = 'en', browser_language = 'de' WHERE folded = 'ann' AND {OfTenant}",
+            "INSERT INTO jmap_identity SELECT id, '@', '@', '{\"textSignature\":\"Ann\"}' FROM account "
+                + $"WHERE folded = 'ann' AND {OfTenant}",
+            "UPDATE auto_reply SET html = '<p>Away.</p>', as_given = '{\"textBody\":null}' "
+                + $"WHERE mailbox = (SELECT id FROM account WHERE folded = 'ann' AND {OfTenant})",
             "UPDATE tenant SET language = 'en' WHERE name = $1",
             "INSERT INTO former_user SELECT id, 7, 'eve@gone.test', 'https://id.gone.test oid=7', 'e7', 'key', 1, "
                 + "4000000000000, 1 FROM tenant WHERE name = $1",

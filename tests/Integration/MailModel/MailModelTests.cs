@@ -59,6 +59,8 @@ public sealed class MailModelTests
 
         Count("accepted", result.Messages.Count(message => message.Accepted.Count > 0));
         Count("refused", result.Messages.Count(message => message.Accepted.Count == 0));
+        Count("accepted by JMAP", result.Messages.Count(message => message is { UsesJmap: true, Accepted.Count: > 0 }));
+        Count("forbiddenFrom", result.Messages.Count(message => message.Replies.Contains("forbiddenFrom")));
         Count("stored", result.Stored.Count);
         Count("sent", result.Sent.Count);
         Count("archived here", result.Archived.Count(mail => mail.Sender is null));

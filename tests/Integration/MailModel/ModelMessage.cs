@@ -37,6 +37,10 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
     public string? LoginName => User?.SendsAs is { WillBeSuspended: false } shared && number % 2 == 1
         ? $"{shared.Address}*{User.Address}" : User?.Address;
 
+    /// <summary>A third of the users' mail goes by JMAP. A move closes the mailbox, and leaves only SMTP.</summary>
+    public bool UsesJmap => User is { } user && Organizer is null && (host.Seed + number) % 3 == 0
+        && !(isSecondRound && user.Move != ModelMove.None);
+
     /// <summary>The envelope sender. It is empty for the null sender.</summary>
     public string Sender { get; set; } = "";
 
@@ -163,7 +167,7 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
 
     public override string ToString() =>
         $"{Token} by {Client} {LoginName} MAIL <{Sender}> From {From} RCPT {string.Join(' ', Recipients)} "
-        + $"id={Id} invitation={Organizer is not null} "
+        + $"id={Id} JMAP={UsesJmap} invitation={Organizer is not null} "
         + $"forged Delivered-To={ForgesDeliveredTo} second round={isSecondRound}: {string.Join(" | ", Replies)}";
 
     private string PickName(Random random)

@@ -226,6 +226,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
         settings.Gateway["SenderChecks"] = "Policy";
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [ { "Endpoint": "127.0.0.1:0", "Tls": "None" } ] }""");
         settings.Root["Dav"] = new JsonObject { ["AllowPlainHttp"] = true };
+        settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true, ["AllowPlainHttp"] = true };
         JsonArray bindings = settings.Root["Smtp"]!["Bindings"]!.AsArray();
         (bindings[2]!["Name"], bindings[2]!["Role"], bindings[2]!["Tls"]) = ("relay", "Relay", "StartTls");
         bindings[2]!["RelayFrom"] = new JsonArray("127.0.0.1");

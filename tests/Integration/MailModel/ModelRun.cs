@@ -80,7 +80,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
         foreach (ModelMessage message in messages)
         {
             _result.Messages.Add(message);
-            await (message.Organizer is null ? node.SendAsync(message) : node.InviteAsync(message));
+            await (message.UsesJmap ? node.SubmitAsync(message)
+                : message.Organizer is null ? node.SendAsync(message) : node.InviteAsync(message));
         }
     }
 

@@ -88,8 +88,17 @@ public static class AutomaticReply
         var text = WrittenMessage.Part(
             "text", "plain", Encoding.UTF8.GetBytes(reply.Text), WrittenMessage.NeedsSmtpUtf8(from, sender));
         text.ContentType.Charset = "utf-8";
-        return WrittenMessage.Write(from, sender, subject, text, header, body, now);
+        MimeEntity content = string.IsNullOrWhiteSpace(reply.Html) ? text
+            : new MultipartAlternative(Alternative("plain", reply.Text), Alternative("html", reply.Html));
+        return WrittenMessage.Write(from, sender, subject, content, header, body, now);
     }
+
+    /// <summary>Quoted-printable could triple the size, and both parts must fit into the head of a body.</summary>
+    private static TextPart Alternative(string subtype, string text) => new(subtype)
+    {
+        Text = text.ReplaceLineEndings("\r\n"),
+        ContentTransferEncoding = ContentEncoding.Base64,
+    };
 
     /// <summary>Folds an address and removes its tag, so that user+news@ equals user@.</summary>
     private static string Folded(string address) => !AddressName.TryParse(address, out var name) ? address

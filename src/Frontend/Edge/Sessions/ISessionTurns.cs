@@ -1,16 +1,16 @@
+using System.Net;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>
-/// The operations that a session actor performs for its protocol driver. Each one completes before the next effect or
-/// input line is handled. The <c>then</c> callbacks run inside the actor.
-/// </summary>
-internal interface ISessionTurns
+/// <summary>The part of <see cref="ISessionTurns"/> that a mail transaction needs.</summary>
+internal interface ITransactionTurns
 {
-    ClientConnection Connection { get; }
+    IPEndPoint Remote { get; }
+
+    SourceKey Source { get; }
 
     /// <summary>Waits for a result, and continues at once if it is already available.</summary>
     void Ask<TAnswer>(ValueTask<TAnswer> question, Action<TAnswer> then);
@@ -20,6 +20,22 @@ internal interface ISessionTurns
     /// The token is cancelled on a timeout or drain, which tells the operation to skip optional waits.
     /// </summary>
     void AskForCommit<TAnswer>(Func<CancellationToken, ValueTask<TAnswer>> question, Action<TAnswer> then);
+
+    /// <summary>Reads raw bytes instead of lines until the receiver has all that it needs.</summary>
+    void Receive(IIncoming octets, Action then);
+}
+
+/// <summary>
+/// The operations that a session actor performs for its protocol driver. Each one completes before the next effect or
+/// input line is handled. The <c>then</c> callbacks run inside the actor.
+/// </summary>
+internal interface ISessionTurns : ITransactionTurns
+{
+    ClientConnection Connection { get; }
+
+    IPEndPoint ITransactionTurns.Remote => Connection.Remote;
+
+    SourceKey ITransactionTurns.Source => Connection.Source;
 
     /// <summary>
     /// Flushes the replies and waits. If the connection times out first, it sends the final reply and closes.
@@ -31,9 +47,6 @@ internal interface ISessionTurns
 
     /// <summary>Flushes the replies, then turns on compression in both directions.</summary>
     void Compress(Action then);
-
-    /// <summary>Reads raw bytes instead of lines until the receiver has all that it needs.</summary>
-    void Receive(IIncoming octets, Action then);
 
     /// <summary>Sends data in pieces, waiting for the client to read enough of each.</summary>
     void Send(IOutgoing octets, Action then);

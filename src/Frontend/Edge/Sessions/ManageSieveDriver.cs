@@ -2,6 +2,7 @@ using System.Buffers;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -155,7 +156,8 @@ internal sealed class ManageSieveDriver(
     {
         var scripts = services.Sieve.Scripts;
         var never = CancellationToken.None;
-        using var audit = ScriptAudit.Begin(request, session.User!, EdgeText.Of(turns.Connection.Remote.Address));
+        using var audit = ScriptAudit.Begin(
+            request, session.User!, EdgeText.Of(turns.Connection.Remote.Address), "ManageSieve");
         try
         {
             return request switch

@@ -7,7 +7,7 @@ using MailCluster.Shared.Tracing;
 namespace MailCluster.Frontend.Edge.Sessions;
 
 /// <summary>Tells the message trace which senders, recipients and messages an SMTP session refuses, and why.</summary>
-internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, MailTrace trace)
+internal sealed class RefusalTrace(ITransactionTurns turns, SmtpSession session, MailTrace trace)
 {
     private BodyId _rejected;
 
@@ -54,7 +54,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         foreach (var gone in received.Recipients.Where(to => !left.Contains(to.Path)))
         {
             trace.Add(new TraceEvent(
-                default, TraceKind.Removed, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
+                default, TraceKind.Removed, message, Source: EdgeText.Of(turns.Remote.Address),
                 Sender: TraceHeaders.AddressOf(received.From), Recipient: TraceHeaders.AddressOf(gone.Path),
                 User: session.User?.Address ?? "",
                 Reason: isReport && ReportInspector.IsReportAddress(gone) ? DeliveryOutcomes.Report
@@ -69,7 +69,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
         if (MessageIdText.FromMessage(head) is { Length: > 0 } id)
         {
             trace.Add(new TraceEvent(
-                default, TraceKind.MessageId, message, Source: EdgeText.Of(turns.Connection.Remote.Address),
+                default, TraceKind.MessageId, message, Source: EdgeText.Of(turns.Remote.Address),
                 Reason: id));
         }
     }
@@ -99,7 +99,7 @@ internal sealed class RefusalTrace(ISessionTurns turns, SmtpSession session, Mai
     private void Add(SmtpReply reply, SmtpPath sender, SmtpPath? recipient, BodyId message = default) =>
         trace.Add(new TraceEvent(
             default, TraceKind.Refused, message,
-            Source: EdgeText.Of(turns.Connection.Remote.Address),
+            Source: EdgeText.Of(turns.Remote.Address),
             Sender: TraceHeaders.AddressOf(sender),
             Recipient: recipient is null ? "" : TraceHeaders.AddressOf(recipient),
             User: session.User?.Address ?? "",

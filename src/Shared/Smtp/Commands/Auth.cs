@@ -155,7 +155,7 @@ internal static class Auth
         }
     }
 
-    private static void Succeed(SmtpContext context, SaslIdentity identity)
+    public static void Succeed(SmtpContext context, SaslIdentity identity)
     {
         if (context.Options.AllowedUsers is { } allowed && !allowed.Contains(DomainName.FoldAddress(identity.Address)))
         {

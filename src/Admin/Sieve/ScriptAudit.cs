@@ -3,13 +3,13 @@ using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Frontend.Edge.Sessions;
+namespace MailCluster.Admin.Sieve;
 
-/// <summary>Records changes by ManageSieve in the audit log, under the same actions as those by the API.</summary>
+/// <summary>Records changes by ManageSieve and JMAP in the audit log, under the same actions as the API.</summary>
 internal static class ScriptAudit
 {
     /// <summary>Returns null if the request changes nothing.</summary>
-    public static AuditScope? Begin(ScriptRequest request, SaslIdentity user, string source)
+    public static AuditScope? Begin(ScriptRequest request, SaslIdentity user, string source, string protocol)
     {
         return request switch
         {
@@ -25,6 +25,6 @@ internal static class ScriptAudit
             new AuditScope(
                 new(user.Address, AuditActor.UserRole, source), action, user.Tenant,
                 user.Delegation?.Address ?? user.Address, user.Delegation?.Account ?? user.Account)
-                .Set("script", null, script).Set("protocol", null, "ManageSieve");
+                .Set("script", null, script).Set("protocol", null, protocol);
     }
 }
