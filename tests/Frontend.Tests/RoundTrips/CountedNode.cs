@@ -63,6 +63,10 @@ public sealed partial class CountedNode : IAsyncLifetime
                 ["Smtp:Bindings:1:Role"] = "Submission",
                 ["Smtp:Bindings:1:Endpoint"] = "127.0.0.1:0",
                 ["Smtp:Bindings:1:RequireTlsForPlaintextAuth"] = "false",
+                ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0",
+                ["Web:Bindings:0:Tls"] = "None",
+                ["Jmap:Enabled"] = "true",
+                ["Jmap:AllowPlainHttp"] = "true",
                 ["Outbound:Enabled"] = "true",
                 ["Outbound:AllowedNetworks:0"] = "127.0.0.1/32",
                 ["Outbound:Port"] = $"{Remote.Node.Listeners.First(one => one.Binding == "gateway").Endpoint.Port}",
@@ -146,6 +150,8 @@ public sealed partial class CountedNode : IAsyncLifetime
         return client;
     }
 
+    internal Task<JmapClient> JmapAsync(string user) => Jmap.IndexedMailbox.ConnectAsync(Running, user, Password);
+
     internal async Task<LineClient> Pop3Async(string user)
     {
         var client = new LineClient(Running, "pop3");
@@ -193,7 +199,9 @@ public sealed partial class CountedNode : IAsyncLifetime
     }
 
     /// <summary>A commit checks the lease too, so only its first statement tells it from the lease's own.</summary>
-    private static bool IsBackground(RoundTrip trip) => Background().IsMatch(SubjectOf(trip));
+    /// <remarks>JMAP reads the store's history together with an account.</remarks>
+    private static bool IsBackground(RoundTrip trip) =>
+        Background().IsMatch(SubjectOf(trip)) && !SubjectOf(trip).Contains("email_index", StringComparison.Ordinal);
 
     private static string SubjectOf(RoundTrip trip) =>
         trip.Statements.FirstOrDefault(statement => !Preamble().IsMatch(statement), "");

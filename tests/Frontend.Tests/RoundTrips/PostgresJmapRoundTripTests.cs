@@ -1,0 +1,93 @@
+using System.Text.Json.Nodes;
+using MailCluster.Testing;
+using Xunit;
+using static MailCluster.Frontend.Tests.Jmap.IndexedMailbox;
+
+namespace MailCluster.Frontend.Tests.RoundTrips;
+
+/// <summary>Checks JMAP's budgets of round trips, in a mailbox with 60 threads that has an index.</summary>
+public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture<CountedNode>, IAsyncLifetime
+{
+    private JmapClient _client = null!;
+    private LineClient _imap = null!;
+    private JsonArray _screen = [];
+
+    private string Newest => (string)_screen[1]![1]!["ids"]![0]!;
+
+    public async ValueTask InitializeAsync()
+    {
+        var user = $"u0@{await node.AddDomainAsync()}";
+        (_imap, _client) = (await node.ImapAsync(user), await node.JmapAsync(user));
+        var messages = string.Join(' ', Enumerable.Range(0, 60).Select(Reply).Select(Literal));
+        await _imap.ImapAsync($"APPEND INBOX {messages}");
+        await _imap.ImapAsync($"APPEND Sent {messages}");
+        await _imap.ImapAsync("SELECT INBOX");
+        await _client.CallAsync("Mailbox/get");
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        _imap.Dispose();
+        return default;
+    }
+
+    [Fact]
+    public Task The_first_screen_keeps_its_budget_without_cached_previews() => node.AssertAtMostAsync(7, ShowAsync);
+
+    [Theory]
+    [InlineData("NOOP", 4)]
+    [InlineData("STORE 60 +FLAGS (\\Seen)", 8)]
+    [InlineData("MOVE 60 Trash", 10)]
+    [InlineData("APPEND INBOX {21+}\r\nMessage-ID: <a@x>\r\n\r\n", 14)]
+    public async Task The_first_screen_also_indexes_and_parses_what_is_new(string command, int budget)
+    {
+        await ShowAsync();
+        await _imap.ImapAsync(command);
+        await node.AssertAtMostAsync(budget, ShowAsync);
+    }
+
+    [Fact]
+    public async Task Changes_with_nothing_new_take_one_round_trip()
+    {
+        await ShowAsync();
+        await node.AssertAtMostAsync(1, async () => Assert.All(
+            await _client.SendAsync(
+                ("Mailbox/changes", new { sinceState = _screen[0]![1]!["state"] }),
+                ("Email/changes", new { sinceState = _screen[2]![1]!["state"] }),
+                ("Thread/changes", new { sinceState = _screen[3]![1]!["state"] })),
+            answer => Assert.Empty(answer![1]!["updated"]!.AsArray())));
+    }
+
+    [Fact]
+    public async Task Opening_and_flagging_do_not_wait_for_earlier_flags_to_be_indexed()
+    {
+        await ShowAsync();
+        string[] ids = [Newest];
+        foreach (var keyword in (string[])["$seen", "$flagged", "work"])
+        {
+            var update = new JsonObject { [Newest] = new JsonObject { [$"keywords/{keyword}"] = true } };
+            await node.AssertAtMostAsync(3, () => _client.CallAsync("Email/set", new { update }));
+            await node.AssertAtMostAsync(3, async () => Assert.NotNull(
+                (await _client.CallAsync("Email/get", new { ids, fetchAllBodyValues = true }))
+                    ["list"]![0]!["keywords"]![keyword]));
+        }
+    }
+
+    private static Dictionary<string, object> Get(string resultOf, string name, string path, string properties) =>
+        new() { ["#ids"] = new { resultOf, name, path }, ["properties"] = properties.Split() };
+
+    /// <summary>Sends the request of RFC 8621 §4.10, after a Mailbox/get.</summary>
+    private async Task ShowAsync()
+    {
+        const string listed = "threadId mailboxIds keywords hasAttachment from subject receivedAt size preview";
+        var filter = new { inMailbox = "F1" };
+        _screen = await _client.SendAsync(
+            ("Mailbox/get", "{}"),
+            ("Email/query", new { filter, collapseThreads = true, limit = 50, calculateTotal = true }),
+            ("Email/get", Get("1", "Email/query", "/ids", "threadId")),
+            ("Thread/get", Get("2", "Email/get", "/list/*/threadId", "emailIds")),
+            ("Email/get", Get("3", "Thread/get", "/list/*/emailIds", listed)));
+        Assert.InRange(_screen[4]![1]!["list"]!.AsArray().Count, 99, 100);
+    }
+}
