@@ -102,6 +102,12 @@ public sealed class WireFormatTests : ISourceRefSerializer
         }),
         ["adopt-uids"] = Change(new MailboxChange.AdoptUids(new(2), new(7), new Uid(9))),
         ["renumber"] = Change(new MailboxChange.Renumber(new(2), Numbers, [new(1), new(2), new(3)])),
+        ["describe"] = Change(new MailboxChange.DescribeFolder(new(2), "", 7)),
+        ["batch"] = new MailboxProtocol.Change(
+            new MailboxChange.Batch(
+                [new MailboxChange.Remove(new(2), Numbers, 9) { IsMove = true }],
+                new(new(300), WriteImpact.Removal) { FolderVersion = 7 }),
+            [new(new(5), Bytes.Memory, 2, 0)]),
         ["change-part"] = new ChangeMailbox { Mailbox = 3, Change = Bytes, Transfer = 9, Before = 10, IsMore = true },
         ["changed"] = new MailboxProtocol.Changed(new(ChangeOutcome.Done, new ModSeq(300), new(7), new Uid(9))),
         ["parts-missing"] = ClusterChanges.PartsMissing,
