@@ -34,7 +34,7 @@ needs() {
     certificates) echo "${basics[@]}" pebble:pebble thunderbird:thunderbird ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
     imports) echo "${basics[@]}" "${dovecot[@]}" "${readers[@]}" mpop:mpop fetchmail:fetchmail postfix:postfix ;;
-    cluster) echo "${basics[@]}" faketime:faketime ;;
+    cluster) echo "${basics[@]}" faketime:faketime tmux:tmux node:nodejs npm:npm ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)
       echo "${basics[@]}" "$chromium" php:php-cli
@@ -117,6 +117,12 @@ install_garage() {
 
 if [[ " $* " == *" objects "* || " $* " == *" upgrades "* ]]; then install_garage; fi
 
+# The aerc of Debian 12 has no JMAP.
+if [[ " $* " == *" cluster "* ]]; then
+  "$(dirname "$0")/unpack-debian.sh" "${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/aerc-trixie" trixie aerc ||
+    echo "aerc could not be downloaded. The tests that need it will fail."
+fi
+
 # The console's tests run axe-core in the browser. It is not in Debian, so it comes from npm.
 install_axe() {
   local version=4.14.1 cache=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster archive
@@ -130,18 +136,19 @@ install_axe() {
   fi
 }
 
-# So does oidc-provider, at which the group "sso" logs in.
-install_oidc_provider() {
-  local version=9.16.1 folder
-  folder=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/oidc-provider-$version
-  [ ! -d "$folder/node_modules/oidc-provider" ] && command -v npm >/dev/null || return 0
-  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" "oidc-provider@$version" ||
-    echo "oidc-provider could not be installed. The tests that need it will fail."
+# So do oidc-provider, at which the group "sso" logs in, and the JMAP library jmap-jam.
+install_module() {
+  local name=$1 version=$2 folder
+  folder=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/$name-$version
+  [ ! -d "$folder/node_modules/$name" ] && command -v npm >/dev/null || return 0
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$folder" "$name@$version" ||
+    echo "$name could not be installed. The tests that need it will fail."
 }
 
 install_from_npm() {
   [[ " $* " != *" console "* ]] || install_axe
-  [[ " $* " != *" sso "* ]] || install_oidc_provider
+  [[ " $* " != *" sso "* ]] || install_module oidc-provider 9.16.1
+  [[ " $* " != *" cluster "* ]] || install_module jmap-jam 0.13.1
 }
 
 mapfile -t packages < <(

@@ -38,12 +38,7 @@ internal sealed class ProviderServer : IDisposable
     {
         Tool.Require("node");
 
-        // tests/install-tools.sh puts it there.
-        string modules = Path.Combine(
-            Environment.GetEnvironmentVariable("XDG_CACHE_HOME")
-                ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
-            "mailcluster/oidc-provider-9.16.1");
-        Assert.SkipUnless(Directory.Exists(modules), "oidc-provider is not installed");
+        string modules = Tool.RequireFolder("oidc-provider-9.16.1");
         int port = FreePort.Reserve();
         string script = Path.Combine(Programs.Root, "tests/Integration/SingleSignOn/provider.mjs");
         return new("node", [script, modules, $"{port}", redirectUri], port, "");

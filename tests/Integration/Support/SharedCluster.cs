@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using MailCluster.Integration.Calendars;
 using Xunit;
 
@@ -10,7 +11,7 @@ namespace MailCluster.Integration.Support;
 public sealed class SharedCluster : ICollectionFixture<SharedCluster>, IDisposable
 {
     public const int Nodes = 3;
-    private const int Users = 40;
+    private const int Users = 60;
 
     private readonly Lazy<NodeCluster> _cluster;
     private int _taken;
@@ -49,6 +50,7 @@ public sealed class SharedCluster : ICollectionFixture<SharedCluster>, IDisposab
         {
             ImapNode.Configure(settings);
             CalendarClients.Configure(settings, Files);
+            settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
         });
     }
 }

@@ -29,6 +29,17 @@ internal static class Tool
         }
     }
 
+    /// <summary>Returns a folder into which tests/install-tools.sh has put a program.</summary>
+    public static string RequireFolder(string name)
+    {
+        string folder = Path.Combine(
+            Environment.GetEnvironmentVariable("XDG_CACHE_HOME")
+                ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
+            "mailcluster", name);
+        Assert.SkipUnless(Directory.Exists(folder), $"{name} is not installed");
+        return folder;
+    }
+
     public static void RequireRoot() => Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
 
     /// <summary>Runs a program and expects exit code 0. A failure shows the program's output.</summary>

@@ -1,0 +1,28 @@
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using Xunit;
+
+namespace MailCluster.Integration.Jmap;
+
+[Trait("Group", "quick")]
+public sealed class JmapChangesTests(ITestOutputHelper output)
+{
+    [Fact]
+    public async Task Client_that_follows_changes_equals_a_fresh_listing()
+    {
+        int seeds = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_JMAP_SEEDS"), out int n) ? n : 5;
+        using Workplace workplace = new();
+        NodeSettings settings = new(workplace) { SeedUsers = 2 * seeds };
+        ImapNode.Configure(settings);
+        settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [ { "Endpoint": "127.0.0.1:0" } ] }""");
+        settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
+        using Node node = Node.Start(settings);
+        int first = TestSeed.Get();
+        for (int run = 0; run < seeds; run++)
+        {
+            output.WriteLine($"MAILCLUSTER_SEED={first + run}");
+            using MixedChanges changes = new([node], (2 * run) + 1, (2 * run) + 2, first + run);
+            await changes.PlayAsync(150);
+        }
+    }
+}
