@@ -1,4 +1,8 @@
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Storage;
+using MailCluster.Jmap.Core;
+using MailCluster.Messages;
+using MailCluster.Messages.Stored;
 using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Frontend.Tests.Jmap.IndexedMailbox;
@@ -71,6 +75,42 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
             await node.AssertAtMostAsync(3, async () => Assert.NotNull(
                 (await _client.CallAsync("Email/get", new { ids, fetchAllBodyValues = true }))
                     ["list"]![0]!["keywords"]![keyword]));
+        }
+    }
+
+    [Fact]
+    public async Task A_list_reads_what_another_node_has_cached_in_one_round_trip()
+    {
+        var ids = JmapClient.Texts((await _client.CallAsync("Email/query"))["ids"]);
+        var head = CachedForm.Of(MessageHead.Of("Subject: cached\r\n\r\n"u8.ToArray()));
+        var outline = CachedForm.Of(new MessageOutline { Preview = "cached" });
+        var entries = ids.Select(id => Ids.Email(id)!.Value).SelectMany(body =>
+            new CachedOctets[] { new(body, CachedText.Envelope, head), new(body, CachedText.Outline, outline) });
+        await node.Service<IMessageCache>().WriteAsync([.. entries], TestContext.Current.CancellationToken);
+
+        await node.AssertAtMostAsync(2, () => ListAsync("keywords", "size", "blobId"));
+        await node.AssertAtMostAsync(3, async () => Assert.Equal(
+            Enumerable.Repeat("cached", 120),
+            (await ListAsync("subject", "preview"))["list"]!.AsArray().Select(one => (string)one!["preview"]!)));
+
+        Task<JsonNode> ListAsync(params string[] properties) => _client.CallAsync("Email/get", new { ids, properties });
+    }
+
+    [Fact]
+    public async Task Opening_a_message_with_an_attachment_reads_its_body_once()
+    {
+        await _imap.ImapAsync("APPEND INBOX " + Literal(
+            "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nHello\r\n--b\r\nContent-Type: a/b\r\n"
+            + "Content-Transfer-Encoding: base64\r\n\r\n"
+            + Convert.ToBase64String(new byte[1 << 20], Base64FormattingOptions.InsertLineBreaks) + "\r\n--b--\r\n"));
+        var ids = (await _client.CallAsync("Email/query", new { filter = new { minSize = 1 << 20 } }))["ids"];
+
+        foreach (var budget in (int[])[4, 3])
+        {
+            await node.AssertAtMostAsync(budget, async () => Assert.Equal(
+                "Hello",
+                (string?)(await _client.CallAsync("Email/get", new { ids, fetchAllBodyValues = true }))
+                    ["list"]![0]!["bodyValues"]!["1"]!["value"]));
         }
     }
 
