@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Actors.Sieve;
-using MailCluster.Admin.Sieve;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;

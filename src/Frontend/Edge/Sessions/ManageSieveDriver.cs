@@ -2,7 +2,6 @@ using System.Buffers;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -11,6 +10,7 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

@@ -1,9 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
-using MailCluster.Storage.Stores;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Storage.Stores;
 
 /// <summary>Records changes by ManageSieve and JMAP in the audit log, under the same actions as the API.</summary>
 internal static class ScriptAudit
