@@ -9,9 +9,8 @@ namespace MailCluster.Messages;
 /// Reads ahead for messages that are processed in sequence, so that one store request fetches the needed bytes of
 /// several messages.
 /// </summary>
-internal sealed class TextsAhead(IBodyStore bodies)
+internal sealed class TextsAhead(IBodyStore bodies, int bufferOctets = 256 * 1024)
 {
-    private const int Octets = 256 * 1024;
     private const int MessagesMax = 64;
 
     private readonly Queue<BodyBeginning> _read = new();
@@ -64,7 +63,7 @@ internal sealed class TextsAhead(IBodyStore bodies)
     {
         _read.Clear();
         _offset = 0;
-        var (some, room) = (new List<BodyBeginning>(), Octets);
+        var (some, room) = (new List<BodyBeginning>(), bufferOctets);
         foreach (var (body, octets) in wanted)
         {
             if (some.Count == MessagesMax || (some.Count > 0 && octets > room))
@@ -76,7 +75,7 @@ internal sealed class TextsAhead(IBodyStore bodies)
             room -= some[^1].Octets;
         }
 
-        _buffer ??= ArrayPool<byte>.Shared.Rent(Octets);
+        _buffer ??= ArrayPool<byte>.Shared.Rent(bufferOctets);
         var count = await bodies.ReadBeginningsAsync(some.ToArray(), _buffer, CancellationToken.None)
             .ConfigureAwait(false);
         foreach (var beginning in some[..count])

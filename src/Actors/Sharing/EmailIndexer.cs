@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
@@ -18,6 +19,10 @@ internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKey
     private readonly KeyedSlots<MailboxId> _turns = new(1);
 
     public IEmailIndexStore Store => store;
+
+    /// <summary>A client's first requests come together. They take turns, so that only one creates folders.</summary>
+    public Task CreateFoldersAsync(FolderSetup setup, MailboxId owner, CancellationToken stop) =>
+        _turns.RunAsync(owner, () => setup.PrepareAsync(owner, stop), stop);
 
     /// <summary>Returns a later snapshot that is fully indexed, or null if the mailbox is gone.</summary>
     /// <param name="stop">The finished steps are kept, so the next request continues.</param>

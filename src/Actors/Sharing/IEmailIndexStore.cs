@@ -13,10 +13,16 @@ internal sealed record AccountSnapshot(
 /// <param name="After">The last id of the previous page, or 0.</param>
 internal readonly record struct ChangePage(bool OfThreads, long Since, long After, int Limit);
 
-/// <summary>Selects the rows that are not gone, by arrival and then by body.</summary>
+/// <summary>The conditions that the index can test. The times of arrival are in Unix milliseconds.</summary>
 /// <param name="Folder">Null for all folders.</param>
+internal sealed record EmailRange(FolderId? Folder = null, long From = long.MinValue, long Before = long.MaxValue)
+{
+    public bool HasTimes => (From, Before) != (long.MinValue, long.MaxValue);
+}
+
+/// <summary>Selects the rows that are not gone, by arrival and then by body.</summary>
 /// <param name="After">The last row of the previous page.</param>
-internal readonly record struct ArrivalPage(FolderId? Folder, bool IsAscending, IndexedRow? After, int Limit);
+internal readonly record struct ArrivalPage(EmailRange Range, bool IsAscending, IndexedRow? After, int Limit);
 
 /// <summary>Stores the JMAP indexes of mailboxes. It checks no rights. Each read is one round trip.</summary>
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>

@@ -77,11 +77,16 @@ internal sealed class MailAccount
         $"{_head.History} {_head.Index.Seed}",
         _readable is null ? [] : Folders.Select(static folder => $"{folder.Id.Value} {folder.MayRead}"));
 
-    /// <summary>Stands for the rights and subscriptions of a caller who is not the owner.</summary>
+    public StatePositions Positions => field ??= new(_readable is null ? null : $"{Scope} {_head.Index.Seed}");
+
+    /// <summary>
+    /// Stands for the rights and subscriptions of a caller who is not the owner. For a reader of single folders it also
+    /// stands for their names, parents and roles, because the owner's history of those depends on hidden folders.
+    /// </summary>
     public string ReaderTag => field ??= IsOwn ? "0" : Tag(
         $"{(int)Rights}",
-        Folders.Where(folder => folder.Rights != Rights || !folder.IsSubscribed)
-            .Select(static folder => $"{folder.Id.Value} {(int)folder.Rights} {folder.IsSubscribed}"));
+        Folders.Where(folder => _readable is not null || folder.Rights != Rights || !folder.IsSubscribed)
+            .Select(static folder => $"{folder.Id.Value} {(int)folder.Rights} {folder.Fingerprint()}"));
 
     public long EmailModSeq { get; }
 
@@ -94,13 +99,18 @@ internal sealed class MailAccount
         ? Latest(static folder => Math.Max(Math.Max(folder.Changed, folder.CountsChanged), folder.Gone))
         : throw new InvalidOperationException("The account was opened without counts.");
 
-    public string EmailState => $"{Scope}-{EmailModSeq}";
+    public string EmailState => StateAt(EmailModSeq);
 
-    public string ThreadState => $"{Scope}-{ThreadModSeq}";
+    public string ThreadState => StateAt(ThreadModSeq);
 
-    public string DeliveryState => $"{Scope}-{Latest(static folder => folder.Delivered)}";
+    public string DeliveryState => StateAt(Latest(static folder => folder.Delivered));
 
-    public string MailboxState => $"{ReaderTag}_{Scope}-{FolderVersion}";
+    public string MailboxState => $"{ReaderTag}_{StateAt(FolderVersion)}";
+
+    /// <summary>The threads of the Emails that the request's queries have found.</summary>
+    public Dictionary<BodyId, long> QueriedThreads { get; } = [];
+
+    public string StateAt(long position) => $"{Scope}-{Positions.Format(position)}";
 
     public AccountFolder? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
 
@@ -112,7 +122,7 @@ internal sealed class MailAccount
     /// <summary>Returns the state after the caller's own flag changes, or null if another write came between.</summary>
     public string? EmailStateAfterFlags(IEnumerable<ModSeq> commits) =>
         commits.Select(static commit => commit.Value).Distinct().Order().ToList() is not [_, ..] all ? EmailState
-        : all[0] > _head.ModSeq && all[^1] == _head.ModSeq + all.Count ? $"{Scope}-{all[^1]}" : null;
+        : all[0] > _head.ModSeq && all[^1] == _head.ModSeq + all.Count ? StateAt(all[^1]) : null;
 
     public async ValueTask<IReadOnlyDictionary<BodyId, StoredEmail>> FindEmailsAsync(IEnumerable<BodyId> ids)
     {
@@ -129,16 +139,15 @@ internal sealed class MailAccount
 
     public async ValueTask<ImmutableArray<BodyId>> ListEmailIdsAsync(int limit) =>
     [
-        .. await ListAsync(null, isAscending: false, limit).SelectMany(static page => page.AsEnumerable())
+        .. await ListAsync(new(), isAscending: false, limit).SelectMany(static page => page.AsEnumerable())
             .Select(static row => row.Body).Take(limit).ToListAsync(),
     ];
 
     /// <summary>Lists one row of each Email by arrival, in pages that grow.</summary>
-    /// <param name="folder">Null for all folders.</param>
-    public async IAsyncEnumerable<List<IndexedRow>> ListAsync(FolderId? folder, bool isAscending, int firstPage)
+    public async IAsyncEnumerable<List<IndexedRow>> ListAsync(EmailRange range, bool isAscending, int firstPage)
     {
-        var page = new ArrivalPage(folder, isAscending, null, Math.Clamp(firstPage, 1, FoundMax));
-        for (var hasMore = folder is not { } one || MayRead(one); hasMore;)
+        var page = new ArrivalPage(range, isAscending, null, Math.Clamp(firstPage, 1, FoundMax));
+        for (var hasMore = range.Folder is not { } one || MayRead(one); hasMore;)
         {
             var rows = await _store.ListAsync(Owner, _readable, page);
             yield return [.. rows.Where(row => row.Created <= EmailModSeq).DistinctBy(static row => row.Body)];
@@ -160,9 +169,14 @@ internal sealed class MailAccount
 
     private bool MayRead(FolderId folder) => _readable is null || Find(folder) is { MayRead: true };
 
-    private IndexedFolder Restrict(IndexedFolder folder) => MayRead(folder.Id)
-        ? folder with { Counts = folder.LocalCounts, CountsChanged = folder.LocalCountsChanged }
-        : new() { Id = folder.Id, Created = folder.Created, Changed = folder.Changed };
+    private IndexedFolder Restrict(IndexedFolder folder) => !MayRead(folder.Id) ? new() { Id = folder.Id } : folder with
+    {
+        Created = 0,
+        Changed = 0,
+        Counts = folder.LocalCounts,
+        CountsChanged = folder.LocalCountsChanged,
+        Delivered = folder.Added,
+    };
 
     private ImmutableArray<AccountFolder> ListShared(FolderAccess access, HashSet<FolderId> unsubscribed)
     {

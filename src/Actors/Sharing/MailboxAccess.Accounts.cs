@@ -20,7 +20,7 @@ internal sealed partial class MailboxAccess
         var account = Show(indexer, owner, snapshot);
         if (account is { AllFolders.IsNew: true } && account.Rights.Has(AccessRights.Member))
         {
-            _ = await new FolderSetup(services.Folders).PrepareAsync(owner, cancellationToken);
+            await indexer.CreateFoldersAsync(new FolderSetup(services.Folders), owner, cancellationToken);
         }
         else if (account is null || snapshot!.Head.IsIndexed(withCounts))
         {

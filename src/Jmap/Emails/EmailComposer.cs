@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using MailCluster.Intake;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Text;
@@ -7,8 +8,12 @@ using MimeKit.Utils;
 namespace MailCluster.Jmap.Emails;
 
 /// <summary>Writes the message for an Email that Email/set creates (RFC 8621 §4.6).</summary>
-internal sealed class EmailComposer(BlobFinder finder, JmapSettings settings, TimeProvider time)
+internal sealed class EmailComposer(BlobFinder finder, JmapSettings settings, ISubmissions listener, TimeProvider time)
 {
+    /// <summary>In base64, this takes 96% of the largest message that can be sent. The rest is for the text.</summary>
+    public long MaxAttachmentsSize => listener.Rules is { } rules
+        ? Math.Min(rules.MaxMessageSize * 7 / 10, settings.MaxUploadSize) : settings.MaxUploadSize;
+
     /// <summary>Returns the message with CRLF line endings, or a SetError.</summary>
     /// <param name="email">The caller checks mailboxIds, keywords and receivedAt.</param>
     public async ValueTask<(Stream? Message, JmapError? Error)> ComposeAsync(JmapCall call, JsonObject email)
@@ -37,9 +42,9 @@ internal sealed class EmailComposer(BlobFinder finder, JmapSettings settings, Ti
             return (null, new JmapError("blobNotFound").With("notFound", missing));
         }
 
-        if (reader.BlobIds.Sum(id => blobs[id].Size) > settings.MaxUploadSize)
+        if (reader.BlobIds.Sum(id => blobs[id].Size) > MaxAttachmentsSize)
         {
-            return (null, new("tooLarge", $"The attachments can have at most {settings.MaxUploadSize} bytes."));
+            return (null, new("tooLarge", $"The attachments can have at most {MaxAttachmentsSize} bytes."));
         }
 
         var domain = DomainName.ToAscii(call.Account.Address.Split('@')[^1]);

@@ -68,7 +68,8 @@ internal sealed class EmailContents(IMailStore store, MessageCache cache)
     {
         await LookUpAsync(rows, needs);
         var wanted = rows.Select(row => new BodyBeginning(row.Body, ExtentOf(row, needs))).ToArray();
-        var (ahead, window) = (new TextsAhead(store.Bodies), (byte[]?)null);
+        var shared = Math.Clamp(wanted.Sum(static one => (long)one.Octets), SharedOctetsMax, WindowOctets);
+        var (ahead, window) = (new TextsAhead(store.Bodies, (int)shared), (byte[]?)null);
         for (var (index, goesOn) = (0, true); index < rows.Count && goesOn; index++)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -42,6 +42,13 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
             return TooMany;
         }
 
+        // Clients ask this between Email/query and Thread/get (RFC 8621 §4.10).
+        if (get.Properties is [_, "threadId"] && ids.All(account.QueriedThreads.ContainsKey))
+        {
+            return get.Respond(account.EmailState, ids.Select(id =>
+                new JsonObject { ["id"] = Ids.Of(id), ["threadId"] = Ids.Format('T', account.QueriedThreads[id]) }));
+        }
+
         var found = await account.FindEmailsAsync(ids);
         var emails = ids.Where(found.ContainsKey).Select(id => found[id]).ToArray();
         var list = new List<JsonObject>(emails.Length);

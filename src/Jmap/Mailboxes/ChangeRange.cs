@@ -1,4 +1,4 @@
-using System.Globalization;
+using MailCluster.Actors.Sharing;
 using MailCluster.Jmap.Core;
 
 namespace MailCluster.Jmap.Mailboxes;
@@ -13,28 +13,27 @@ internal readonly record struct Change(long Id, bool Was, bool Is);
 internal readonly record struct ChangeRange(long Since, long Until, long After)
 {
     /// <summary>Returns null if the state has another scope, or is not between the floor and the present.</summary>
-    public static ChangeRange? Parse(string state, string scope, long floor, long now)
+    public static ChangeRange? Parse(string state, MailAccount account, long floor, long now)
     {
         var parts = state.Split('-', 5);
-        ChangeRange? range = Array.ConvertAll(parts[1..], Number) switch
+        ChangeRange? range = Array.ConvertAll(parts[1..], account.Positions.Parse) switch
         {
             [var since] => new(since, now, 0),
             [var since, var until, > 0 and var after] => new(since, until, after),
             _ => null,
         };
-        return parts[0] == scope && floor <= range?.Since && range?.Since <= range?.Until && range?.Until <= now
+        return parts[0] == account.Scope && floor <= range?.Since && range?.Since <= range?.Until && range?.Until <= now
             ? range : null;
-
-        static long Number(string text) =>
-            long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : -1;
     }
 
     /// <param name="changes">Either all changes or more than the maximum, in the order of their ids.</param>
     /// <param name="type">The letter of the ids.</param>
-    public JsonObject Respond(ChangesCall call, List<Change> changes, char type, string scope, string currentState)
+    /// <param name="prefix">The part of the new state before the scope.</param>
+    public JsonObject Respond(
+        ChangesCall call, List<Change> changes, char type, MailAccount account, string currentState, string prefix = "")
     {
-        var state = changes.Count > call.MaxChanges
-            ? $"{scope}-{Since}-{Until}-{changes[call.MaxChanges - 1].Id}" : $"{scope}-{Until}";
+        long[] numbers = changes.Count > call.MaxChanges ? [Since, Until, changes[call.MaxChanges - 1].Id] : [Until];
+        var state = $"{prefix}{account.Scope}-{string.Join('-', numbers.Select(account.Positions.Format))}";
         var ids = changes.Take(call.MaxChanges)
             .ToLookup(static one => (one.Was, one.Is), one => Ids.Format(type, one.Id));
         return call.Respond(state, ids[(false, true)], ids[(true, true)], ids[(true, false)], state != currentState);

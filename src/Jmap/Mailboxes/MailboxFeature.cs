@@ -1,5 +1,6 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Emails;
 using MailCluster.Jmap.Queries;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -8,7 +9,7 @@ using MailCluster.Shared.Sharing;
 namespace MailCluster.Jmap.Mailboxes;
 
 /// <summary>The mail capability (RFC 8621 §1.3.1), and the methods that read Mailboxes (§2.1 to §2.4).</summary>
-internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
+internal sealed class MailboxFeature(EmailComposer composer) : JmapFeature
 {
     /// <summary>In bytes. The whole path is limited by <see cref="FolderName.LengthMax"/>.</summary>
     public const int MaxSizeMailboxName = 490;
@@ -35,7 +36,7 @@ internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
                 ["maxMailboxesPerEmail"] = null,
                 ["maxMailboxDepth"] = FolderName.LevelsMax,
                 ["maxSizeMailboxName"] = MaxSizeMailboxName,
-                ["maxSizeAttachmentsPerEmail"] = settings.MaxUploadSize,
+                ["maxSizeAttachmentsPerEmail"] = composer.MaxAttachmentsSize,
                 ["emailQuerySortOptions"] = EmailSort.Properties.ToJson(),
                 ["mayCreateTopLevelMailbox"] = account.Rights.Has(AccessRights.CreateFolder),
             },
@@ -106,7 +107,7 @@ internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
 
         var changes = history.List(withCounts: true);
         var tags = changes.Count > asked.MaxChanges ? $"{history.OldTag}_{history.NewTag}" : history.NewTag;
-        var response = history.Range.Respond(asked, changes, 'F', $"{tags}_{account.Scope}", account.MailboxState);
+        var response = history.Range.Respond(asked, changes, 'F', account, account.MailboxState, $"{tags}_");
         response["updatedProperties"] =
             changes.Count > 0 && history.List(withCounts: false).Count == 0 ? Counts.ToJson() : null;
         return response;
@@ -160,7 +161,7 @@ internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
 
     /// <summary>Unlike the state of the Mailboxes, it does not change with their counts.</summary>
     private static string QueryState(MailAccount account) =>
-        $"{account.ReaderTag}_{account.Scope}-{account.Latest(static one => Math.Max(one.Changed, one.Gone))}";
+        $"{account.ReaderTag}_{account.StateAt(account.Latest(static one => Math.Max(one.Changed, one.Gone)))}";
 
     /// <summary>
     /// A reader's rights and subscriptions have no history. Their tag is in the state, and if it differs, all Mailboxes
@@ -172,7 +173,7 @@ internal sealed class MailboxFeature(JmapSettings settings) : JmapFeature
         {
             var floor = account.Latest(static folder => folder.Id == default ? folder.Gone : 0);
             return state.Split('_', 3) is [var old, .. var next, var rest]
-                && ChangeRange.Parse(rest, account.Scope, floor, account.FolderVersion) is { } range
+                && ChangeRange.Parse(rest, account, floor, account.FolderVersion) is { } range
                 ? new(account, range, old, next.FirstOrDefault(account.ReaderTag)) : null;
         }
 

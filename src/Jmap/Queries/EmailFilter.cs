@@ -1,5 +1,5 @@
+using MailCluster.Actors.Sharing;
 using MailCluster.Jmap.Core;
-using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Emails;
 
@@ -38,19 +38,22 @@ internal sealed record EmailFilter(
         "text", "body", "header", .. Fields,
     ];
 
-    /// <summary>Is set for "inMailbox".</summary>
-    private FolderId? Folder { get; init; }
+    /// <summary>Is set for a condition that the index can test.</summary>
+    private EmailRange? Range { get; init; }
 
     /// <summary>Is set for a conjunction.</summary>
     private EmailFilter[]? Parts { get; init; }
 
-    /// <summary>Returns a folder that all results are in, if there is one, and the rest of the filter.</summary>
-    public static (FolderId? Folder, EmailFilter Filter) Read(JmapCall call, QueryTerms terms)
+    /// <summary>Returns a range that all results are in, and the rest of the filter.</summary>
+    public static (EmailRange Range, EmailFilter Filter) Read(JmapCall call, QueryTerms terms)
     {
         var whole = terms.ReadFilter(Conditions, fields => All(ReadCondition(call.Request, fields)), Combine);
         var parts = whole.Parts ?? [whole];
-        var folder = Array.Find(parts, static part => part.Folder is not null)?.Folder;
-        return (folder, All(parts.Where(part => folder is null || part.Folder != folder)));
+        var range = parts.Select(static part => part.Range).OfType<EmailRange>().Aggregate(
+            new EmailRange(), static (all, one) =>
+                new(all.Folder ?? one.Folder, Math.Max(all.From, one.From), Math.Min(all.Before, one.Before)));
+        return (range,
+            All(parts.Where(part => part.Range is not { } own || (own.Folder ?? range.Folder) != range.Folder)));
     }
 
     /// <param name="test">The name of a condition or of a sort.</param>
@@ -74,7 +77,7 @@ internal sealed record EmailFilter(
         // An unknown folder is treated as an empty one, and so is one that the caller may not read.
         if (fields.Text("inMailbox") is { } id && (Ids.Folder(request.Resolve(id)) ?? default) is var folder)
         {
-            yield return Where(EmailFacts.Folders, email => email.Folders.Contains(folder)) with { Folder = folder };
+            yield return Where(EmailFacts.Folders, one => one.Folders.Contains(folder)) with { Range = new(folder) };
         }
 
         if (fields.Texts("inMailboxOtherThan")?.Select(request.Resolve).Select(Ids.Folder).ToHashSet() is { } others)
@@ -82,12 +85,17 @@ internal sealed record EmailFilter(
             yield return Where(EmailFacts.Folders, email => email.Rows.Any(row => !others.Contains(row.Folder)));
         }
 
-        var (before, after) = (fields.UtcDate("before"), fields.UtcDate("after"));
-        var (min, max) = (fields.Number("minSize"), fields.Number("maxSize"));
-        if ((before ?? after) is not null || (min ?? max) is not null)
+        var times = new EmailRange(
+            null, Milliseconds("after") ?? long.MinValue, Milliseconds("before") ?? long.MaxValue);
+        if (times.HasTimes)
         {
-            yield return Where(EmailFacts.SizeOrDate, email =>
-                !(email.ReceivedAt >= before || email.ReceivedAt < after || email.Size < min || email.Size >= max));
+            yield return Where(EmailFacts.SizeOrDate, IsInTime) with { Range = times };
+        }
+
+        var (min, max) = (fields.Number("minSize"), fields.Number("maxSize"));
+        if ((min ?? max) is not null)
+        {
+            yield return Where(EmailFacts.SizeOrDate, email => !(email.Size < min || email.Size >= max));
         }
 
         foreach (var test in KeywordTests)
@@ -109,6 +117,12 @@ internal sealed record EmailFilter(
             var needs = keys.Depth == SearchDepth.Body ? EmailFacts.Body : EmailFacts.Header;
             yield return new(needs, (scan, emails) => scan.SearchAsync(emails, keys));
         }
+
+        long? Milliseconds(string name) => fields.UtcDate(name) is { } time
+            ? time.ToUnixTimeMilliseconds() + Math.Sign(time.Ticks % TimeSpan.TicksPerMillisecond) : null;
+
+        bool IsInTime(StoredEmail email) =>
+            email.Message.InternalDate >= times.From && email.Message.InternalDate < times.Before;
     }
 
     private static List<SearchKey> ReadTexts(JsonFields fields)

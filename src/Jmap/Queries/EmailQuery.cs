@@ -19,16 +19,17 @@ internal sealed class EmailQuery
     /// <summary>A lookup in the full-text index costs about the same for few Emails as for this many.</summary>
     private const int SearchedAtOnce = 65_536;
 
+    private readonly EmailRange _range;
     private readonly EmailFilter _filter;
 
     public EmailQuery(JmapCall call, QueryTerms terms)
     {
-        (Folder, _filter) = EmailFilter.Read(call, terms);
+        (_range, _filter) = EmailFilter.Read(call, terms);
         (Sort, Collapses) = (new(call, terms), call.Arguments.Flag("collapseThreads") ?? false);
     }
 
     /// <summary>The folder that all results are in, or null.</summary>
-    public FolderId? Folder { get; }
+    public FolderId? Folder => _range.Folder;
 
     public EmailSort Sort { get; }
 
@@ -45,7 +46,8 @@ internal sealed class EmailQuery
     public string StateOf(MailAccount account) => UsesKeywords ? account.EmailState : account.ThreadState;
 
     /// <summary>Returns null if the results must be counted.</summary>
-    public int? FindTotal(MailAccount account) => _filter.Needs != EmailFacts.None || Folder is not { } folder ? null
+    public int? FindTotal(MailAccount account) =>
+        _filter.Needs != EmailFacts.None || _range.HasTimes || Folder is not { } folder ? null
         : Collapses ? account.CountsOf(folder).Threads : account.CountsOf(folder).Emails;
 
     /// <summary>Compares two Emails of a query that is sorted by arrival.</summary>
@@ -65,7 +67,7 @@ internal sealed class EmailQuery
     private async IAsyncEnumerable<IEnumerable<Hit>> ListAsync(EmailScan scan, int firstPage)
     {
         List<StoredEmail> untested = [], unsorted = [];
-        await foreach (var page in scan.Account.ListAsync(Folder, Sort.IsOldestFirst, firstPage))
+        await foreach (var page in scan.Account.ListAsync(_range, Sort.IsOldestFirst, firstPage))
         {
             await scan.TakeTurnAsync();
             if (IsListing)

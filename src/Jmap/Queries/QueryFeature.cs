@@ -36,6 +36,11 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
             }
         }
 
+        foreach (var hit in hits.TakeLast(CoreFeature.MaxObjectsInGet))
+        {
+            scan.Account.QueriedThreads[hit.Id] = hit.Thread;
+        }
+
         return asked.Respond(query.StateOf(scan.Account), true, hits, static hit => Ids.Of(hit.Id), total);
     }
 
@@ -44,7 +49,7 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
     {
         var account = scan.Account;
         var now = query.UsesKeywords ? account.EmailModSeq : account.ThreadModSeq;
-        if (ChangeRange.Parse(asked.SinceQueryState, account.Scope, account.Floor, now) is not { After: 0 } range
+        if (ChangeRange.Parse(asked.SinceQueryState, account, account.Floor, now) is not { After: 0 } range
             || await FindTouchedAsync(query, scan, range) is not { } touched)
         {
             return JmapError.CannotCalculateChanges;

@@ -28,7 +28,7 @@ internal sealed class ThreadFeature : JmapFeature
 
         var account = await call.OpenAccountAsync();
         var ids = get.Ids?.Select(static id => Ids.Parse('T', id)).OfType<long>().ToList()
-            ?? await account.ListAsync(null, isAscending: false, max)
+            ?? await account.ListAsync(new(), isAscending: false, max)
                 .SelectMany(static page => page.Select(static row => row.Thread)).Distinct().Take(max + 1)
                 .ToListAsync();
         if (ids.Count > max)
@@ -57,7 +57,7 @@ internal sealed class ThreadFeature : JmapFeature
         var account = await call.OpenAccountAsync(withCounts: !ofThreads);
         var (now, state, type) = ofThreads
             ? (account.ThreadModSeq, account.ThreadState, 'T') : (account.EmailModSeq, account.EmailState, 'M');
-        if (ChangeRange.Parse(asked.SinceState, account.Scope, account.Floor, now) is not { } range)
+        if (ChangeRange.Parse(asked.SinceState, account, account.Floor, now) is not { } range)
         {
             return JmapError.CannotCalculateChanges;
         }
@@ -79,7 +79,7 @@ internal sealed class ThreadFeature : JmapFeature
             (hasMore, page) = (found.Count == page.Limit, page with { After = found.LastOrDefault()?.Key ?? 0 });
         }
 
-        return range.Respond(asked, changes, type, account.Scope, state);
+        return range.Respond(asked, changes, type, account, state);
     }
 
     private static Change Compare(IGrouping<long, IndexedRow> rows, ChangeRange range) =>

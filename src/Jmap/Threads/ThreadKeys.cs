@@ -12,11 +12,19 @@ namespace MailCluster.Jmap.Threads;
 /// Messages share a key if they name the same Message-ID and have the same base subject (RFC 8621 §3). Headers are read
 /// as for a search, so the first threading of a large mailbox takes turns with the work of others.
 /// </summary>
-internal sealed class ThreadKeys(MessageSearch search, TimeProvider time) : IThreadKeys
+internal sealed class ThreadKeys(MessageSearch search, MessageCache cache, IMailStore store, TimeProvider time)
+    : IThreadKeys
 {
+    private const int NewMailOctetsMax = 2 << 20;
+
     public async ValueTask<ILookup<BodyId, long>> ReadAsync(TenantId tenant, FolderMessage[] messages)
     {
         using var share = messages.Length > IMessageCache.ReadMost ? new BulkReads(tenant) : null;
+        if (share is null)
+        {
+            await CacheNewMailAsync(messages);
+        }
+
         using var turn = new SearchTurn(search.Slots, tenant, time);
         try
         {
@@ -29,6 +37,38 @@ internal sealed class ThreadKeys(MessageSearch search, TimeProvider time) : IThr
         catch (TimeoutException)
         {
             throw new StoreUnavailableException("The headers for threading could not be read in time.");
+        }
+    }
+
+    /// <summary>The client is about to list new mail, so one read fetches both its headers and its previews.</summary>
+    private async ValueTask CacheNewMailAsync(FolderMessage[] messages)
+    {
+        var (wanted, room) = (new List<BodyBeginning>(), NewMailOctetsMax);
+        messages = [.. messages.OrderBy(static message => message.Octets)];
+        foreach (var message in messages)
+        {
+            var isWhole = message.Octets <= room && !store.Bodies.MayBeObject(message.Octets);
+            wanted.Add(new(message.Body, (int)Math.Min(message.Octets, isWhole ? room : MessageText.HeaderOctets)));
+            room -= wanted[^1].Octets;
+        }
+
+        var ahead = new TextsAhead(store.Bodies, wanted.Sum(static one => one.Octets) + MessageText.HeaderOctets);
+        try
+        {
+            foreach (var (index, message) in messages.Index())
+            {
+                var text = await ahead.OpenAsync(message, wanted.Skip(index));
+                if (await cache.ReadHeadAsync(message, text) is not null && wanted[index].Octets == message.Octets)
+                {
+                    _ = await cache.ReadOutlineAsync(message, text);
+                }
+            }
+
+            ahead.Release();
+        }
+        catch (Exception e) when (e is not StoreUnavailableException failure || failure.IsBodyLost())
+        {
+            // One bad message must not close the whole account. Email/get meets the failure again, and reports it.
         }
     }
 

@@ -56,11 +56,15 @@ internal sealed class PostgresQueries(NpgsqlConnection connection, CancellationT
         if (columns[0].Values.Length > 0)
         {
             _ = await RunAsync(
-                $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) SELECT "
-                + $"{string.Join(", ", columns.Select(static (_, index) => $"unnest(${index + 1})"))} {onConflict}",
+                $"{InsertSql(table, columns, 1)} {onConflict}",
                 [.. columns.Select(static column => column.Values)]).ConfigureAwait(false);
         }
     }
+
+    /// <param name="first">The number of the parameter that has the values of the first column.</param>
+    public static string InsertSql(string table, SqlColumn[] columns, int first) =>
+        $"INSERT INTO {table} ({string.Join(", ", columns.Select(static column => column.Name))}) SELECT "
+        + string.Join(", ", columns.Select((_, index) => $"unnest(${first + index})"));
 }
 
 /// <summary>The current row of a data reader.</summary>

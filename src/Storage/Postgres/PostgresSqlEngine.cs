@@ -51,6 +51,22 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
         return pool.WriteAsync((connection, stop) => write(Session(connection, false, stop)), cancellationToken);
     }
 
+    public async Task<bool> InsertIfChangedAsync(string sql, object?[] values, params SqlInsert[] inserts)
+    {
+        sql = $"WITH changed AS ({sql} RETURNING 1)";
+        foreach (var (table, columns, onConflict) in inserts)
+        {
+            var insert = PostgresQueries.InsertSql(table, columns, values.Length + 1);
+            sql += $", into_{table} AS ({insert} FROM changed {onConflict})";
+            values = [.. values, .. columns.Select(static column => column.Values)];
+        }
+
+        // A lookup is an implicit transaction, and returns after its commit.
+        var changed = new SqlLookup<bool>($"{sql} SELECT 1 FROM changed", static _ => true, values);
+        await this.LookUpAsync([changed], CancellationToken.None).ConfigureAwait(false);
+        return changed.Rows.Length > 0;
+    }
+
     public async Task<T> ChangeAsync<T>(
         DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
         CancellationToken cancellationToken)

@@ -31,6 +31,24 @@ internal interface ISqlEngine : ISqlReader
     Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Runs a statement that changes at most one row. If it does, the inserts run in the same transaction, and the
+    /// result is true. PostgreSQL needs one round trip for it all. It is not meant for audited changes.
+    /// </summary>
+    /// <exception cref="StoreUnavailableException">Nothing was written, or the outcome is unknown.</exception>
+    Task<bool> InsertIfChangedAsync(string sql, object?[] values, params SqlInsert[] inserts) => WriteAsync(
+        async session =>
+        {
+            var isChanged = await session.RunAsync(sql, values).ConfigureAwait(false) > 0;
+            foreach (var (table, columns, onConflict) in isChanged ? inserts : [])
+            {
+                await session.InsertAsync(table, columns, onConflict).ConfigureAwait(false);
+            }
+
+            return isChanged;
+        },
+        CancellationToken.None);
+
+    /// <summary>
     /// Runs one transaction that changes the directory. Those with overlapping scopes run one at a time in the whole
     /// cluster, so what one has read in its scope is still true when it writes. Only they may add or delete mailboxes.
     /// </summary>

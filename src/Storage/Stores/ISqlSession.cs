@@ -19,6 +19,9 @@ internal interface ISqlRow
 /// <param name="Values">One value per row, in an array of a type that <see cref="ISqlSession"/> accepts.</param>
 internal readonly record struct SqlColumn(string Name, Array Values);
 
+/// <summary>The arguments of <see cref="ISqlSession.InsertAsync"/>.</summary>
+internal sealed record SqlInsert(string Table, SqlColumn[] Columns, string OnConflict);
+
 /// <summary>
 /// Runs statements that are written once for both engines. It is not meant for the commit path.
 /// </summary>

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Sharing;
 using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Sharing;
 using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Frontend.Tests.Jmap.IndexedMailbox;
@@ -121,6 +122,42 @@ public abstract class EmailIndexSuite(IndexNode node)
     }
 
     [Fact]
+    public async Task A_query_notices_that_the_deleted_flag_has_gone_to_another_message()
+    {
+        using var box = await AddAsync(node);
+        var (first, second) = (await box.AppendAsync(Reply(1), flags: "\\Deleted"), await box.AppendAsync(Reply(2)));
+        Assert.Equal([second], await box.QueryAsync("{}"));
+        await box.ImapAsync("STORE 1 -FLAGS (\\Deleted)", "STORE 2 +FLAGS (\\Deleted)");
+        Assert.Equal([first], await box.QueryAsync("{}"));
+    }
+
+    [Fact]
+    public async Task A_readers_states_hide_their_positions_and_where_new_mail_came_from()
+    {
+        using var box = await AddAsync(node);
+        await box.ImapAsync($"SETACL Archive {box.Bob.Address} lr");
+        await box.AppendAsync(Reply(1));
+        var before = await OpenAsync();
+        await box.ImapAsync("MOVE 1 Archive");
+        var after = await OpenAsync();
+
+        Assert.NotEqual(before.DeliveryState, after.DeliveryState);
+        Assert.Equal(after.EmailState, await StateAsync(box.Bob, box, "Email"));
+        Assert.Equal("cannotCalculateChanges", await box.Bob.ErrorAsync(
+            "Email/changes", new { accountId = box.Account, sinceState = $"{after.Scope}-{after.EmailModSeq}" }));
+
+        async Task<MailAccount> OpenAsync()
+        {
+            await box.CountAsync("inbox");
+            var store = node.Service<IEmailIndexStore>();
+            return new(
+                store, new(box.Number), (await store.ReadAsync(new(box.Number), new(box.Number)))!,
+                new(new(box.Number), box.Ann.Address, AccessRights.None, ""),
+                new Dictionary<SharedPart, AccessRights> { [SharedPart.Folder("Archive")] = AccessRights.Reader });
+        }
+    }
+
+    [Fact]
     public async Task Lost_tombstones_cause_a_rescan_and_keep_states_valid()
     {
         using var box = await AddAsync(node);
@@ -219,6 +256,7 @@ public abstract class EmailIndexSuite(IndexNode node)
         Assert.Equal([shown], Texts(before[5]![1]!["ids"]));
 
         await box.ImapAsync("COPY 1 INBOX", "SELECT INBOX", "STORE 1 FLAGS (secret)", "CREATE c", "DELETE Junk");
+        await box.ImapAsync("DELETE a", "UNSUBSCRIBE Sent");
         string[] ids = [await box.AppendAsync(Reply(1)), await box.AppendAsync(Reply(2), "Sent")];
         Assert.Equal(before.ToJsonString(), (await box.Bob.SendAsync(calls)).ToJsonString());
         Assert.Equal(ids, Texts((await box.Bob.CallAsync("Email/get", new { accountId, ids }))["notFound"]));

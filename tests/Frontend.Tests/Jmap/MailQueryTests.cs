@@ -33,6 +33,13 @@ public sealed class MailQueryTests(SqliteIndexNode node)
         ("'header':[]", "invalidArguments"), ("'minSize':-1", "invalidArguments"), ("'colour':1", "unsupportedFilter"));
 
     [Fact]
+    public Task Times_limit_both_orders_and_the_total() => AssertQueriesAsync(
+        "{'calculateTotal':true,'filter':{%}", ("'inMailbox':'F1','before':'2024-03-02T12:00:00.0001Z'}", "ba2"),
+        ("'after':'2024-03-02T12:00:00Z','before':'2024-03-04T12:00:00Z'},'sort':[{'property':'receivedAt'}]", "bc2"),
+        ("'operator':'NOT','conditions':[{'after':'2024-03-02T12:00:00Z','before':'2024-03-04T12:00:00Z'}]}", "da2"),
+        ("'operator':'AND','conditions':[{'after':'2024-03-04T00:00:00Z'},{'after':'2024-03-01T00:00:00Z'}]}", "d1"));
+
+    [Fact]
     public Task Each_comparator_sorts() => AssertQueriesAsync(
         "{'sort':[{'property':%}]}", ("'receivedAt'", "abcd"), ("'size'", "dcab"), ("'from'", "dbca"), ("'to'", "dcab"),
         ("'subject','isAscending':false", "dbac"), ("'subject'},{'property':'receivedAt'", "cabd"),
@@ -161,10 +168,10 @@ public sealed class MailQueryTests(SqliteIndexNode node)
                 Id: new(1), UidNext: new(2), Deleted: 3, Rows: 4, Counts: new(5, 6, 7, 8),
                 LocalCounts: new(Emails: 9, UnreadEmails: 10, Threads: 11, UnreadThreads: 12), Fingerprint: 13,
                 Created: 14, Changed: 15, CountsChanged: 16, LocalCountsChanged: 17, Gone: 18, RowsChanged: 19,
-                Delivered: 20, Floor: 21),
+                Added: 20, Delivered: 21, Floor: 22),
         ];
         Assert.Equal(
-            string.Concat(Enumerable.Range(1, 21).Select(value => $"{value:X2}".PadRight(value <= 12 ? 8 : 16, '0'))),
+            string.Concat(Enumerable.Range(1, 22).Select(value => $"{value:X2}".PadRight(value <= 12 ? 8 : 16, '0'))),
             Convert.ToHexString(MemoryMarshal.AsBytes(folder)));
     }
 

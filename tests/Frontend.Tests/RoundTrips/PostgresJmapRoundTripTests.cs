@@ -37,18 +37,33 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
     }
 
     [Fact]
-    public Task The_first_screen_keeps_its_budget_without_cached_previews() => node.AssertAtMostAsync(7, ShowAsync);
+    public Task The_first_screen_keeps_its_budget_without_cached_previews() => node.AssertAtMostAsync(6, ShowAsync);
 
     [Theory]
-    [InlineData("NOOP", 4)]
-    [InlineData("STORE 60 +FLAGS (\\Seen)", 8)]
-    [InlineData("MOVE 60 Trash", 10)]
-    [InlineData("APPEND INBOX {21+}\r\nMessage-ID: <a@x>\r\n\r\n", 14)]
+    [InlineData("NOOP", 3)]
+    [InlineData("STORE 60 +FLAGS (\\Seen)", 5)]
+    [InlineData("MOVE 60 Trash", 7)]
+    [InlineData("APPEND INBOX {21+}\r\nMessage-ID: <a@x>\r\n\r\n", 7)]
     public async Task The_first_screen_also_indexes_and_parses_what_is_new(string command, int budget)
     {
         await ShowAsync();
         await _imap.ImapAsync(command);
         await node.AssertAtMostAsync(budget, ShowAsync);
+    }
+
+    [Fact]
+    public async Task The_first_screen_keeps_its_budget_after_deliveries_if_old_previews_are_not_in_memory()
+    {
+        await CacheInStoreAsync();
+        var text = string.Concat(Enumerable.Repeat("A line of text\r\n", 4000));
+        for (var topic = 0; topic < 10; topic++)
+        {
+            await node.SendAsync(Reply(100 + (topic / 2)) + text, _client.Address);
+        }
+
+        await CountedNode.UntilAsync(async () =>
+            (await _imap.ImapAsync("STATUS INBOX (MESSAGES)")).Contains("MESSAGES 70", StringComparison.Ordinal));
+        await node.AssertAtMostAsync(8, ShowAsync);
     }
 
     [Fact]
@@ -81,12 +96,7 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
     [Fact]
     public async Task A_list_reads_what_another_node_has_cached_in_one_round_trip()
     {
-        var ids = JmapClient.Texts((await _client.CallAsync("Email/query"))["ids"]);
-        var head = CachedForm.Of(MessageHead.Of("Subject: cached\r\n\r\n"u8.ToArray()));
-        var outline = CachedForm.Of(new MessageOutline { Preview = "cached" });
-        var entries = ids.Select(id => Ids.Email(id)!.Value).SelectMany(body =>
-            new CachedOctets[] { new(body, CachedText.Envelope, head), new(body, CachedText.Outline, outline) });
-        await node.Service<IMessageCache>().WriteAsync([.. entries], TestContext.Current.CancellationToken);
+        var ids = await CacheInStoreAsync();
 
         await node.AssertAtMostAsync(2, () => ListAsync("keywords", "size", "blobId"));
         await node.AssertAtMostAsync(3, async () => Assert.Equal(
@@ -116,6 +126,17 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
 
     private static Dictionary<string, object> Get(string resultOf, string name, string path, string properties) =>
         new() { ["#ids"] = new { resultOf, name, path }, ["properties"] = properties.Split() };
+
+    private async Task<string[]> CacheInStoreAsync()
+    {
+        var ids = JmapClient.Texts((await _client.CallAsync("Email/query"))["ids"]);
+        var head = CachedForm.Of(MessageHead.Of("Subject: cached\r\n\r\n"u8.ToArray()));
+        var outline = CachedForm.Of(new MessageOutline { Preview = "cached" });
+        var entries = ids.Select(id => Ids.Email(id)!.Value).SelectMany(body =>
+            new CachedOctets[] { new(body, CachedText.Envelope, head), new(body, CachedText.Outline, outline) });
+        await node.Service<IMessageCache>().WriteAsync([.. entries], TestContext.Current.CancellationToken);
+        return ids;
+    }
 
     /// <summary>Sends the request of RFC 8621 §4.10, after a Mailbox/get.</summary>
     private async Task ShowAsync()

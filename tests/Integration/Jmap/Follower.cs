@@ -20,6 +20,8 @@ internal sealed class Follower(Func<JmapClient> client, string accountId, Random
 
     public async Task FollowAndCompareAsync()
     {
+        // Unlike Email/changes, this may answer without updating the index, so it comes first.
+        var early = await GetAsync("Email", null);
         foreach (string type in ((string[])["Mailbox", "Email", "Thread"]).OrderBy(_ => random.Next()))
         {
             bool hasFollowed = _known.ContainsKey(type) && await FollowAsync(type);
@@ -34,6 +36,8 @@ internal sealed class Follower(Func<JmapClient> client, string accountId, Random
             Assert.Equal(fresh.State, _known[type].State);
         }
 
+        Assert.Equal(this["Email"].Keys.Order(), early.Objects.Keys.Order());
+        Assert.Equal(_known["Email"].State, early.State);
         AssertConsistent();
         string inbox = this["Mailbox"].Single(static one => (string?)one.Value["role"] == "inbox").Key;
         await FollowQueryAsync(new { inMailbox = inbox }, collapseThreads: true);

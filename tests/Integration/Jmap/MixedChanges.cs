@@ -149,7 +149,7 @@ internal sealed class MixedChanges(Node[] nodes, int owner, int colleague, int s
         Ask(imap, command);
 
         // A folder's grants come and go with it.
-        _reader.MayRestart = true;
+        _reader.MayRestart |= !command.Contains("SUBSCRIBE", StringComparison.Ordinal);
     }
 
     private async Task ChangeByJmapAsync(JmapClient client)

@@ -74,6 +74,10 @@ internal sealed record AccountHead(
         bool Matches(IndexedFolder indexed, AccountFolder folder) =>
             indexed.Id == folder.Id && indexed.Fingerprint == folder.Fingerprint()
             && indexed.UidNext == folder.Row.UidNext
-            && (isSame || (indexed.Deleted == folder.Row.Counts!.Deleted && indexed.HasRowsOf(folder.Row)));
+            && (folder.Row.HighestModSeq.Value <= Index.ModSeq || HasOnlyOtherFlags(indexed, folder.Row));
+
+        // The counts stay the same if one message loses \Deleted and another gets it.
+        static bool HasOnlyOtherFlags(IndexedFolder indexed, FolderRow row) =>
+            indexed.Deleted + row.Counts!.Deleted == 0 && indexed.HasRowsOf(row);
     }
 }

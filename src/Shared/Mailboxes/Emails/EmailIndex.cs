@@ -54,13 +54,14 @@ internal readonly record struct EmailCounts(int Emails, int UnreadEmails, int Th
 /// <param name="LocalCounts">They ignore the copies in other folders, which a reader may not know.</param>
 /// <param name="Created">This and the next four values are versions of the index.</param>
 /// <param name="RowsChanged">The MODSEQ at which a message last came or went.</param>
+/// <param name="Added">The MODSEQ at which the last message came, even from another folder.</param>
 /// <param name="Delivered">The MODSEQ at which the last new Email came.</param>
 /// <param name="Floor">Rows that were gone by this MODSEQ may have been deleted.</param>
 [StructLayout(LayoutKind.Sequential)]
 internal record struct IndexedFolder(
     FolderId Id, Uid UidNext, int Deleted, int Rows, EmailCounts Counts, EmailCounts LocalCounts, long Fingerprint,
     long Created, long Changed, long CountsChanged, long LocalCountsChanged, long Gone, long RowsChanged,
-    long Delivered, long Floor)
+    long Added, long Delivered, long Floor)
 {
     public readonly bool ExistedAt(long version) => Created <= version && (Gone == 0 || Gone > version);
 

@@ -188,6 +188,7 @@ internal sealed class IndexStep
         if (IsVisible(found))
         {
             var now = Stamp(found.Folder);
+            Folder(found.Folder).Added = now;
             Folder(found.Folder).Delivered = isNewEmail ? now : Folder(found.Folder).Delivered;
             Write(_live[number] = new(
                 number, found.Folder, message.Uid, message.Body, _threads[message.Body], message.InternalDate,

@@ -115,38 +115,32 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         return (links.Rows.ToDictionary(), rows.Rows);
     }
 
-    public Task<bool> WriteAsync(MailboxId owner, EmailIndex index, IndexStep step) => engine.WriteAsync(
-        async session =>
-        {
-            if (!await SaveAsync(session, owner, index).ConfigureAwait(false))
-            {
-                return false;
-            }
+    public Task<bool> WriteAsync(MailboxId owner, EmailIndex index, IndexStep step)
+    {
+        var rows = new SqlInsert(
+            "email_row",
+            [
+                Of("mailbox", _ => owner.Value), Of("number", static row => row.Number),
+                Of("folder", static row => row.Folder.Value), Of("uid", static row => row.Uid.Value),
+                Of("body", static row => row.Body.Value), Of("thread", static row => row.Thread),
+                Of("received", static row => row.Received), Of("flags", static row => (long)row.Flags),
+                Of("created", static row => row.Created), Of("changed", static row => row.Changed),
+                Of("gone", static row => row.Gone),
+            ],
+            $"ON CONFLICT ({Key}) DO UPDATE SET flags = excluded.flags, changed = excluded.changed, "
+            + "gone = excluded.gone");
+        var links = new SqlInsert(
+            "thread_link",
+            [
+                new("hash", step.Links.Keys.ToArray()), new("thread", step.Links.Values.ToArray()),
+                new("mailbox", Enumerable.Repeat(owner.Value, step.Links.Count).ToArray()),
+            ],
+            "ON CONFLICT (hash, mailbox) DO UPDATE SET thread = excluded.thread");
+        return engine.InsertIfChangedAsync(
+            index.Version == 1 ? InsertIndex : UpdateIndex, ValuesOf(owner, index), rows, links);
 
-            await session.InsertAsync(
-                "email_row",
-                [
-                    Of("mailbox", _ => owner.Value), Of("number", static row => row.Number),
-                    Of("folder", static row => row.Folder.Value), Of("uid", static row => row.Uid.Value),
-                    Of("body", static row => row.Body.Value), Of("thread", static row => row.Thread),
-                    Of("received", static row => row.Received), Of("flags", static row => (long)row.Flags),
-                    Of("created", static row => row.Created), Of("changed", static row => row.Changed),
-                    Of("gone", static row => row.Gone),
-                ],
-                $"ON CONFLICT ({Key}) DO UPDATE SET flags = excluded.flags, changed = excluded.changed, "
-                + "gone = excluded.gone").ConfigureAwait(false);
-            await session.InsertAsync(
-                "thread_link",
-                [
-                    new("hash", step.Links.Keys.ToArray()), new("thread", step.Links.Values.ToArray()),
-                    new("mailbox", Enumerable.Repeat(owner.Value, step.Links.Count).ToArray()),
-                ],
-                "ON CONFLICT (hash, mailbox) DO UPDATE SET thread = excluded.thread").ConfigureAwait(false);
-            return true;
-
-            SqlColumn Of(string name, Func<IndexedRow, long> value) => new(name, step.Rows.Select(value).ToArray());
-        },
-        CancellationToken.None);
+        SqlColumn Of(string name, Func<IndexedRow, long> value) => new(name, step.Rows.Select(value).ToArray());
+    }
 
     public Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index) => engine.WriteAsync<EmailIndex?>(
         async session =>
@@ -170,7 +164,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
                 Folders = ImmutableArray.CreateRange(
                     index.Folders, one => one with { Floor = floors[one.Id.Value].Append(one.Floor).Max() }),
             };
-            return await SaveAsync(session, owner, pruned).ConfigureAwait(false) ? pruned : null;
+            _ = await session.RunAsync(UpdateIndex, ValuesOf(owner, pruned)).ConfigureAwait(false);
+            return pruned;
         },
         CancellationToken.None);
 
@@ -188,13 +183,15 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 
     public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page)
     {
-        var (beyond, order, start) = page.IsAscending ? (">", "ASC", long.MinValue) : ("<", "DESC", long.MaxValue);
-        var source = page.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
+        var (beyond, within, order, start, end) = page.IsAscending
+            ? (">", "<", "ASC", page.Range.From, page.Range.Before)
+            : ("<", ">=", "DESC", page.Range.Before, page.Range.From);
+        var source = page.Range.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
         return ListRowsAsync(
             $"{Rows}mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6) "
-            + $"ORDER BY received {order}, body {order} LIMIT $7",
-            owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Folder?.Value ?? 0),
-            page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit);
+            + $"AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7",
+            owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
+            page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit, end);
     }
 
     public async ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
@@ -216,11 +213,11 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
     public static IndexedFolder[] ReadFolders(ReadOnlySpan<byte> stored) =>
         [.. MemoryMarshal.Cast<byte, IndexedFolder>(stored)];
 
-    private static async ValueTask<bool> SaveAsync(ISqlSession session, MailboxId owner, EmailIndex index) =>
-        await session.RunAsync(
-            index.Version == 1 ? InsertIndex : UpdateIndex, owner.Value, index.Version, index.Seed, index.ModSeq,
-            index.LastNumber, index.IsComplete ? 1 : 0, index.GoneRows,
-            MemoryMarshal.AsBytes(index.Folders.AsSpan()).ToArray()).ConfigureAwait(false) == 1;
+    private static object[] ValuesOf(MailboxId owner, EmailIndex index) =>
+    [
+        owner.Value, index.Version, index.Seed, index.ModSeq, index.LastNumber, index.IsComplete ? 1 : 0,
+        index.GoneRows, MemoryMarshal.AsBytes(index.Folders.AsSpan()).ToArray(),
+    ];
 
     private static SqlLookup<EmailRow> MessagesOf(string sql, object[] values) =>
         new(sql, ReadMessage, values) { Columns = "nnnnnnnnnntn" };
