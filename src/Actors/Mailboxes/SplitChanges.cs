@@ -65,7 +65,9 @@ internal sealed class SplitChanges(
                 return refused;
             }
 
-            batch = batch is null ? null : batch with { Condition = null };
+            // A folder with only \Deleted messages looks empty to JMAP, whose user has not agreed to lose new mail. The
+            // condition then stays and fails after the removal, so that the caller checks the folder again.
+            batch = batch is null || counts.Deleted == counts.Messages ? batch : batch with { Condition = null };
             var emptied = await RemoveAsync(mailbox, MailboxChange.Remove.Of(delete.Folder, [.. view.Messages()]));
             if (emptied.Outcome is not (ChangeOutcome.Done or ChangeOutcome.Conflict))
             {

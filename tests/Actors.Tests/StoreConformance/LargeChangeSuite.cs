@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -188,6 +189,28 @@ public abstract class LargeChangeSuite(IStoreEngine engine) : StoreSuite(engine)
         Assert.Equal(ChangeOutcome.Done, deleted.Outcome);
         Assert.Equal([10, 10, 10, 5, 0], mailboxes.CommitSizes);
         Assert.Null(await Store.Folders.LoadAsync(_alice, Archive, Token));
+    }
+
+    [Fact]
+    public async Task A_folder_that_must_be_empty_keeps_mail_that_arrives_while_its_deleted_messages_are_removed()
+    {
+        var inbox = await FillAsync();
+        await using var mailboxes = new MailboxesOnStore(Store);
+        var move = Move(inbox[1..]);
+        var moved = await mailboxes.ChangeAsync(_alice, move with
+        {
+            Messages = [.. move.Messages.Select(one => one with { Flags = MessageAttributes.Deleted })],
+        });
+        var split = new SplitChanges(Store.Folders, mailboxes.Dependencies.Options, async (_, change, _, _) =>
+        {
+            await (change is MailboxChange.Remove
+                ? mailboxes.ChangeAsync(_alice, Copy(inbox[..1], Archive)) : Task.CompletedTask);
+            return await mailboxes.ChangeAsync(_alice, change);
+        });
+        var delete = new MailboxChange.Batch(
+            [new MailboxChange.DeleteFolder(Archive)], new(moved.ModSeq, WriteImpact.Delivery));
+        Assert.Equal(ChangeOutcome.Conflict, (await split.ChangeAsync(_alice, delete, [])).Outcome);
+        Assert.Equal(4, (await ViewAsync(Archive)).Count);
     }
 
     [Fact]
