@@ -7,7 +7,7 @@ internal sealed class ChangeFeature(EmailSet emails, NewEmails creations) : Jmap
 {
     public override IEnumerable<JmapMethod> Methods =>
     [
-        new("Mailbox/set", Capability.Mail, MailboxSet.RunAsync),
+        new("Mailbox/set", Capability.Mail, MailboxSet.RunAsync) { Writes = false },
         new("Email/set", Capability.Mail, emails.RunAsync),
         new("Email/import", Capability.Mail, creations.ImportAsync),
         new("Email/copy", Capability.Mail, NewEmails.CopyAsync),

@@ -65,12 +65,15 @@ internal sealed class EmailSet(NewEmails creations, JmapFeatures features)
         var normal = new JsonObject();
         foreach (var (path, value) in patch)
         {
-            normal[path.Split('/', 2) switch
+            var member = path.Split('/', 2) switch
             {
                 ["keywords", var keyword] when Ascii.IsValid(keyword) => path.ToLowerInvariant(),
                 ["mailboxIds", var id] => $"mailboxIds/{request.Resolve(id)}",
-                _ => path,
-            }] = value?.DeepClone();
+                _ => null,
+            };
+
+            // The RFC removes a member with null, but many clients mark mail as unread with false.
+            normal[member ?? path] = member is not null && value.AsFlag() == false ? null : value?.DeepClone();
         }
 
         return normal;

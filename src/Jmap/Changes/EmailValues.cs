@@ -14,14 +14,12 @@ internal sealed record EmailValues(FolderRow[] Folders, string[] Keywords)
 {
     public static readonly JmapError TooManyKeywords = new(
         "tooManyKeywords",
-        $"An account can have {KeywordSet.Capacity} keywords, of up to {FolderBook.KeywordLengthMax} characters.");
+        $"The limit is {KeywordSet.Capacity} keywords, with {FolderBook.KeywordCharactersMax} characters in all.");
 
     /// <summary>Some IMAP clients know these keywords only in their registered spelling.</summary>
     private static readonly string[] Spellings = ["$Forwarded", "$Junk", "$NotJunk", "$MDNSent", "$Phishing"];
 
-    public JmapError? OverLimit =>
-        Keywords.Length > KeywordSet.Capacity || Keywords.Any(static one => one.Length > FolderBook.KeywordLengthMax)
-            ? TooManyKeywords : null;
+    public JmapError? OverLimit => Keywords.Length > KeywordSet.Capacity ? TooManyKeywords : null;
 
     /// <param name="keywords">Applies if the object has no keywords.</param>
     public static EmailValues Read(

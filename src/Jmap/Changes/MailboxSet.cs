@@ -5,6 +5,7 @@ using MailCluster.Jmap.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Jmap.Changes;
 
@@ -22,6 +23,13 @@ internal static class MailboxSet
         if (set.Check() is { } invalid)
         {
             return invalid;
+        }
+
+        // Subscriptions belong to the user, and not to the account.
+        if (call.Account.IsReadOnly && (set.Create.Objects.Length > 0 || set.Destroy.Any()
+            || !set.Update.All(static one => one.Patch.ContainsKey("isSubscribed"))))
+        {
+            return new JmapError("accountReadOnly");
         }
 
         var writer = new AccountWriter(call, set.IfInState, isOfMailboxes: true);
@@ -81,10 +89,15 @@ internal static class MailboxSet
             depth < FolderName.LevelsMax && parents.GetValueOrDefault(id) is { } up ? Depth(up, depth + 1) : depth;
     }
 
+    /// <summary>Returns Net-Unicode (RFC 5198). A name that is far too long is not worth the work.</summary>
+    private static string Normalize(string name) =>
+        name.Length > FolderName.LengthMax ? name : CompatibilityComposition.NormalizeCanonically(name);
+
     /// <summary>Returns what differs from the present folder, which is null for a creation.</summary>
     private static FolderEdit Read(JsonFields fields, JmapRequest request, MailAccount account, AccountFolder? old)
     {
         var name = fields.RequiredText("name");
+        name = name == old?.Name ? name : Normalize(name);
         if (name != old?.Name && (Encoding.UTF8.GetByteCount(name) is 0 or > MailboxFeature.MaxSizeMailboxName
             || name.Any(char.IsControl)))
         {
@@ -149,7 +162,7 @@ internal static class MailboxSet
             "INUSE" => new("mailboxHasEmail"),
             "USEATTR" => JmapError.InvalidProperties(text, "role"),
             "ALREADYEXISTS" when FindTarget(await writer.OpenAsync(), edits[^1]) is { } other =>
-                JmapError.InvalidProperties(text, "name").With("existingId", Ids.Of(other.Id)),
+                new JmapError("alreadyExists", text).With("existingId", Ids.Of(other.Id)),
             _ => JmapError.InvalidProperties(text, denial == FolderEditPlan.InvalidParent ? "parentId" : "name"),
         };
     }
@@ -179,7 +192,8 @@ internal static class MailboxSet
 
         var after = await writer.OpenAsync();
         return FindTarget(after, edit!) is { } made
-            ? new JsonObject(MailboxFeature.Describe(after, made).Where(one => !value.ContainsKey(one.Key))
+            ? new JsonObject(MailboxFeature.Describe(after, made)
+                .Where(one => one.Key == "name" ? made.Name != value["name"].AsText() : !value.ContainsKey(one.Key))
                 .Select(static one => KeyValuePair.Create(one.Key, one.Value?.DeepClone())))
             : JmapError.Forbidden("Another client has renamed or destroyed the new Mailbox.");
     }
@@ -188,22 +202,23 @@ internal static class MailboxSet
     private static async ValueTask UpdateAsync(
         AccountWriter writer, (string Id, JsonObject Patch)[] updates, Dictionary<string, MethodResult> results)
     {
-        List<(string Id, FolderEdit Edit, string? Name)> valid = [];
+        List<(string Id, FolderEdit Edit, string Name, string? Asked)> valid = [];
         var error = await CommitAsync(writer, WriteImpact.Removal, account =>
         {
             valid.Clear();
             JmapError? last = null;
             foreach (var (id, patch) in updates)
             {
-                var current = Find(account, id) is { } old ? MailboxFeature.Describe(account, old) : null;
+                var old = Find(account, id);
+                var current = old is null ? null : MailboxFeature.Describe(account, old);
                 (var patched, last) = current is null ? JmapError.NotFound : JsonPatch.Apply(current, patch);
                 if (patched is not null)
                 {
                     var fields = new JsonFields(patched);
                     fields.RequireUnchanged(current!, current!.Select(static one => one.Key).Except(Settable));
-                    var edit = Read(fields, writer.Call.Request, account, Find(account, id));
+                    var edit = Read(fields, writer.Call.Request, account, old);
                     last = fields.CheckProperties();
-                    valid.AddRange(last is null ? [(id, edit, patched["name"].AsText())] : []);
+                    valid.AddRange(last is null ? [(id, edit, edit.Name ?? old!.Name, patched["name"].AsText())] : []);
                 }
             }
 
@@ -216,7 +231,8 @@ internal static class MailboxSet
         });
         if (error is null)
         {
-            valid.ForEach(one => results[one.Id] = default);
+            valid.ForEach(one => results[one.Id] =
+                one.Name == one.Asked ? default(MethodResult) : new JsonObject { ["name"] = one.Name });
         }
         else if (updates is [var only])
         {

@@ -70,9 +70,6 @@ internal sealed class JmapRequest(
                 .OrderBy(static account => account.Mailbox.Value),
         ];
 
-    /// <summary>Returns a request with empty caches, for an event stream that must read the rights again.</summary>
-    public JmapRequest Renew() => new(http, user, services, indexer);
-
     private JmapAccount Combine(ReceivedShare[] shares) => new(
         shares[0].Owner, shares[0].OwnerAddress, IsPersonal: false,
         Array.Find(shares, static share => share.Part.Kind == ShareKind.Mailbox)?.Rights ?? AccessRights.None,

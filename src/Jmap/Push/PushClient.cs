@@ -14,9 +14,13 @@ internal sealed class PushClient(
     : IDisposable
 {
     private static readonly TimeSpan TokenLifetime = TimeSpan.FromHours(12);
+    private static readonly TimeSpan SlowFrom = TimeSpan.FromSeconds(3);
 
     private readonly Lazy<HttpClient> _http = new(() => webhooks().Guard.Open(isOfTenant: true));
     private readonly SemaphoreSlim _requests = new(512);
+
+    /// <summary>Slow subscriptions wait only for each other, so that one service's outage delays no other.</summary>
+    private readonly SemaphoreSlim _slowRequests = new(256);
 
     /// <summary>Push services ask that a token be reused (RFC 8292 §5).</summary>
     private readonly BoundedCache<(string, string), string> _tokens = new(4096, TokenLifetime / 2, time);
@@ -32,7 +36,9 @@ internal sealed class PushClient(
     public async ValueTask<string> GetPublicKeyAsync() => (await GetKeyAsync()).Item2;
 
     /// <param name="isUrgent">The message should wake a sleeping phone.</param>
-    public async Task<WebhookAnswer> PostAsync(Subscription to, JsonObject message, bool isUrgent)
+    /// <param name="wasSlow">The previous message to this subscription was slow.</param>
+    public async Task<(WebhookAnswer Answer, bool IsSlow)> PostAsync(
+        Subscription to, JsonObject message, bool isUrgent, bool wasSlow = false)
     {
         var body = Encoding.UTF8.GetBytes(message.ToJsonString());
         using var request = new HttpRequestMessage(HttpMethod.Post, to.Url);
@@ -47,22 +53,25 @@ internal sealed class PushClient(
         request.Headers.Add("Urgency", isUrgent ? "high" : "normal");
         request.Headers.Authorization = new("vapid", await SignAsync(
             request.RequestUri!.GetLeftPart(UriPartial.Authority), to.Login.Address.Split('@')[^1]));
-        await _requests.WaitAsync();
+        var requests = wasSlow ? _slowRequests : _requests;
+        await requests.WaitAsync();
+        var start = time.GetTimestamp();
         try
         {
             var answer = await webhooks().SendAsync(_http.Value, request, CancellationToken.None);
             metrics.Pushed(answer.IsSuccess ? "delivered" : answer.Status == 0 ? "unreachable" : "refused");
-            return answer;
+            return (answer, time.GetElapsedTime(start) >= SlowFrom);
         }
         finally
         {
-            _requests.Release();
+            requests.Release();
         }
     }
 
     public void Dispose()
     {
         _requests.Dispose();
+        _slowRequests.Dispose();
         if (_http.IsValueCreated)
         {
             _http.Value.Dispose();

@@ -20,7 +20,6 @@ internal sealed class PushFeature(
     private const int TextMax = 255;
     private const int TypesMax = 64;
 
-    private static readonly TimeSpan LifetimeMax = TimeSpan.FromDays(30);
     private static readonly string[] Shown = ["id", "deviceClientId", "verificationCode", "expires", "types"];
 
     private readonly BoundedCache<(AccountId, long Hour), int> _creations = new(100_000, TimeSpan.FromHours(1), time);
@@ -123,7 +122,7 @@ internal sealed class PushFeature(
             fields.Refuse("expires", "must be in the future");
         }
 
-        var latest = DateTimeOffset.FromUnixTimeSeconds((now + LifetimeMax).ToUnixTimeSeconds());
+        var latest = DateTimeOffset.FromUnixTimeSeconds((now + old.Login.LifetimeMax).ToUnixTimeSeconds());
         return old with { Types = types, Row = old.Row with { Expires = expires < latest ? expires.Value : latest } };
     }
 

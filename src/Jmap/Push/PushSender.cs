@@ -116,18 +116,13 @@ internal sealed class PushSender(
             try
             {
                 var states = await ReadAsync(user);
-                var due = await Task.WhenAll(user.All.Select(one => SendAsync(user, one, states)));
-                var wait = due.DefaultIfEmpty().Min() - time.GetUtcNow();
+                var wait = user.All.Select(one => Offer(user, one, states)).DefaultIfEmpty().Min() - time.GetUtcNow();
                 timer.Change(new(Math.Clamp(wait.Ticks, 0, TimeSpan.TicksPerDay)), Timeout.InfiniteTimeSpan);
                 pause = states is [] ? TimeSpan.Zero : pause;
             }
             catch (Exception e)
             {
-                if (e is not (StoreUnavailableException or AskFailedException) && !_isStopped)
-                {
-                    JmapLog.PushFailed(log, user.Id.Value, e);
-                }
-
+                Log(user, e);
                 user.IsStale = true;
                 timer.Change(OutagePause, Timeout.InfiniteTimeSpan);
             }
@@ -136,6 +131,14 @@ internal sealed class PushSender(
         }
 
         user.Watch?.Dispose();
+    }
+
+    private void Log(Subscriber user, Exception e)
+    {
+        if (e is not (StoreUnavailableException or AskFailedException) && !_isStopped)
+        {
+            JmapLog.PushFailed(log, user.Id.Value, e);
+        }
     }
 
     private bool TryEnd(Subscriber user)
@@ -156,8 +159,8 @@ internal sealed class PushSender(
                 user.Watch?.Dispose();
                 (user.IsStale, user.Watch) = (false, null);
                 user.All = await subscriptions.ListAsync(user.Id);
-                user.Backoffs = user.All.ToDictionary(
-                    static one => one.Row.Id, one => user.Backoffs.GetValueOrDefault(one.Row.Id) ?? new());
+                user.Devices = user.All.ToDictionary(
+                    static one => one.Row.Id, one => user.Devices.GetValueOrDefault(one.Row.Id) ?? new());
             }
 
             await subscriptions.PruneAsync(user.All);
@@ -172,44 +175,82 @@ internal sealed class PushSender(
         }
     }
 
-    /// <returns>When the subscription needs the next look even without a change.</returns>
-    private async Task<DateTimeOffset> SendAsync(Subscriber user, Subscription to, TypeState[] states)
+    /// <summary>Starts a message if one is due. A slow service must not delay the user's other devices.</summary>
+    /// <returns>When the subscription must be checked again even without a change.</returns>
+    private DateTimeOffset Offer(Subscriber user, Subscription to, TypeState[] states)
     {
-        var backoff = user.Backoffs[to.Row.Id];
-        var changed = states.Where(one => to.Wants(one.Type)).Except(TypeState.Parse(to.Row.Pushed)).ToArray();
-        if (changed is [] || time.GetUtcNow() < backoff.Until)
+        var device = user.Devices[to.Row.Id];
+        if (device.IsSending || time.GetUtcNow() < device.NotBefore)
         {
-            return changed is [] ? to.Row.Expires : backoff.Until;
+            return device.IsSending || to.Row.Expires < device.NotBefore ? to.Row.Expires : device.NotBefore;
         }
 
-        foreach (var part in changed.Chunk(StatesPerMessage))
+        var known = TypeState.Parse(device.Pushed ?? to.Row.Pushed);
+        if (states.Where(one => to.Wants(one.Type)).Except(known).ToArray() is [_, ..] changed)
         {
-            var answer = await client.PostAsync(
-                to, TypeState.ToChange(part), isUrgent: part.Any(static one => one.Type == "EmailDelivery"));
-            if (answer.Status is StatusCodes.Status404NotFound or StatusCodes.Status410Gone)
-            {
-                await subscriptions.Store.RemoveAsync(to.Row);
-                user.IsStale = true;
-            }
-
-            if (!answer.IsSuccess)
-            {
-                backoff.Pause = new(Math.Min(backoff.Pause.Ticks * 2, PauseMax.Ticks));
-                return backoff.Until = time.GetUtcNow().AddTicks(
-                    Math.Clamp(answer.RetryAfter?.Ticks ?? 0, backoff.Pause.Ticks, TimeSpan.TicksPerDay));
-            }
+            device.IsSending = true;
+            _ = SendAsync(user, to, changed, TypeState.Format(states));
         }
 
-        (backoff.Pause, to.Row) = (Pause, to.Row with { Pushed = TypeState.Format(states) });
-        await subscriptions.Store.MarkPushedAsync(to.Row, to.Row.Pushed);
         return to.Row.Expires;
     }
 
-    private sealed class Backoff
+    private async Task SendAsync(Subscriber user, Subscription to, TypeState[] changed, string all)
     {
+        var device = user.Devices[to.Row.Id];
+        try
+        {
+            foreach (var part in changed.Chunk(StatesPerMessage))
+            {
+                (var answer, device.IsSlow) = await client.PostAsync(
+                    to, TypeState.ToChange(part), part.Any(static one => one.Type == "EmailDelivery"), device.IsSlow);
+                if (answer.Status is StatusCodes.Status404NotFound or StatusCodes.Status410Gone)
+                {
+                    await subscriptions.Store.RemoveAsync(to.Row);
+                    user.IsStale = true;
+                }
+
+                if (!answer.IsSuccess)
+                {
+                    device.BackOff(time.GetUtcNow(), answer.RetryAfter ?? default);
+                    return;
+                }
+            }
+
+            (device.Pause, device.Pushed) = (Pause, all);
+            await subscriptions.Store.MarkPushedAsync(to.Row, all);
+        }
+        catch (Exception e)
+        {
+            Log(user, e);
+            device.BackOff(time.GetUtcNow(), OutagePause);
+        }
+        finally
+        {
+            device.IsSending = false;
+            user.Wake();
+        }
+    }
+
+    /// <summary>The progress of one subscription. While a message is being sent, only its task uses this.</summary>
+    private sealed class Device
+    {
+        public bool IsSending { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+        public bool IsSlow { get; set; }
+
+        /// <summary>The states that this node has sent last, which a row read meanwhile may lack.</summary>
+        public string? Pushed { get; set; }
+
         public TimeSpan Pause { get; set; } = PushSender.Pause;
 
-        public DateTimeOffset Until { get; set; }
+        public DateTimeOffset NotBefore { get; private set; }
+
+        public void BackOff(DateTimeOffset now, TimeSpan atLeast)
+        {
+            Pause = new(Math.Min(Pause.Ticks * 2, PauseMax.Ticks));
+            NotBefore = now.AddTicks(Math.Clamp(atLeast.Ticks, Pause.Ticks, TimeSpan.TicksPerDay));
+        }
     }
 
     private sealed class Subscriber(AccountId id)
@@ -222,7 +263,7 @@ internal sealed class PushSender(
 
         public List<Subscription> All { get; set; } = [];
 
-        public Dictionary<long, Backoff> Backoffs { get; set; } = [];
+        public Dictionary<long, Device> Devices { get; set; } = [];
 
         public StateWatch? Watch { get; set; }
 

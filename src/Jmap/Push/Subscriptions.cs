@@ -12,10 +12,15 @@ namespace MailCluster.Jmap.Push;
 
 /// <summary>The login to which a subscription is tied. The names of the properties are stored.</summary>
 /// <param name="Password">Unlike the stamp of a session, it is the same in every process.</param>
+/// <param name="IsExternal">A directory or a provider has checked the login.</param>
 internal sealed record PushLogin(
     long Account, long Tenant, string Address, int? AppPassword, string? Subject, long VoidBefore,
-    PasswordStamp? Password)
+    PasswordStamp? Password, bool IsExternal)
 {
+    /// <summary>Nothing reports the end of an external login, so it gets the least that RFC 8620 advises.</summary>
+    [JsonIgnore]
+    public TimeSpan LifetimeMax => TimeSpan.FromDays(IsExternal ? 7 : 30);
+
     public SaslIdentity ToUser() => new(new(Account), new(Tenant), Address)
     {
         AppPassword = AppPassword, ProviderSubject = Subject, VoidBefore = VoidBefore,
@@ -52,7 +57,8 @@ internal sealed class Subscriptions(
             : new(-1, 0);
         return new(
             user.Account.Value, user.Tenant.Value, user.Address, user.AppPassword, user.ProviderSubject,
-            user.VoidBefore, stamp);
+            user.VoidBefore, stamp,
+            user.AppPassword is null && (user.ProviderSubject is not null || account?.DirectoryKey is not null));
     }
 
     public async ValueTask<List<Subscription>> ListAsync(AccountId user) =>

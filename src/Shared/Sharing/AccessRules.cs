@@ -33,8 +33,7 @@ internal static class AccessRules
 
     /// <summary>Returns whether the rights allow all of the change.</summary>
     public static bool Allows(FlagChange change, AccessRights rights) =>
-        ((change.Removed | change.Added) & ~FlagsOf(rights)) == 0 && (rights.Has(AccessRights.Write)
-            || change is { RemovesKeywords: false, KeywordsRemoved: [], KeywordsAdded: [] });
+        Restrict(change, rights) is { } rest && SizeOf(rest) == SizeOf(change);
 
     /// <summary>Returns the part of a change that the rights on its folder allow, or null if it is refused.</summary>
     public static MailboxChange? Restrict(MailboxChange change, AccessRights rights) => change switch
@@ -53,6 +52,10 @@ internal static class AccessRules
         MailboxChange.SeeRecent see when rights.Has(AccessRights.Seen) || see.UidNext.Value <= 1 => change,
         _ => null,
     };
+
+    private static (MessageAttributes, bool, int) SizeOf(FlagChange change) => (
+        change.Removed | change.Added, change.RemovesKeywords,
+        change.KeywordsRemoved.Length + change.KeywordsAdded.Length);
 
     /// <summary>A change of flags fails only if none of them may be changed.</summary>
     private static FlagChange? Restrict(FlagChange change, AccessRights rights)

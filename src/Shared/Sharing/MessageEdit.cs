@@ -18,7 +18,8 @@ internal sealed record MessageEdit(
     public long Growth => Math.Max(0L, Added.Length - Removed.Length) * Message.Octets;
 
     /// <summary>Flags may be changed only with the right to do so in all folders (RFC 8621 §2).</summary>
-    public bool IsAllowed => Added.All(static folder => folder.Rights.Has(AccessRights.Insert))
+    public bool IsAllowed =>
+        Added.All(static to => AccessRules.Restrict(new MailboxChange.Put(to.Id, []), to.Rights) is not null)
         && Removed.All(static place => place.Folder.Rights.Has(AccessRules.Moving))
         && (Flags is null || Kept.Concat(Removed).Select(static place => place.Folder).Concat(Added)
             .All(folder => AccessRules.Allows(Flags, folder.Rights)));

@@ -19,7 +19,12 @@ public static class CompatibilityComposition
     private const int LeadCount = 19;
     private const int SyllableCount = LeadCount * VowelCount * TrailCount;
 
-    public static string Normalize(string text)
+    public static string Normalize(string text) => Normalize(text, onlyCanonical: false);
+
+    /// <summary>Returns Normalization Form C, in which "²" stays.</summary>
+    internal static string NormalizeCanonically(string text) => Normalize(text, onlyCanonical: true);
+
+    private static string Normalize(string text, bool onlyCanonical)
     {
         if (Ascii.IsValid(text))
         {
@@ -29,7 +34,7 @@ public static class CompatibilityComposition
         var codes = new List<int>(text.Length + 8);
         foreach (var rune in text.EnumerateRunes())
         {
-            Decompose(rune.Value, codes);
+            Decompose(rune.Value, codes, onlyCanonical);
         }
 
         var characters = CollectionsMarshal.AsSpan(codes);
@@ -43,7 +48,7 @@ public static class CompatibilityComposition
         return normal.ToString();
     }
 
-    private static void Decompose(int code, List<int> codes)
+    private static void Decompose(int code, List<int> codes, bool onlyCanonical)
     {
         var syllable = code - Syllables;
         if (syllable is >= 0 and < SyllableCount)
@@ -58,7 +63,7 @@ public static class CompatibilityComposition
             return;
         }
 
-        var mapping = UnicodeCharacters.Mapping(code);
+        var mapping = UnicodeCharacters.Mapping(code, onlyCanonical);
         if (mapping.IsEmpty)
         {
             codes.Add(code);
@@ -66,7 +71,7 @@ public static class CompatibilityComposition
 
         foreach (var part in mapping)
         {
-            Decompose(part, codes);
+            Decompose(part, codes, onlyCanonical);
         }
     }
 

@@ -6,7 +6,7 @@ namespace MailCluster.Shared.Text;
 internal static class UnicodeCharacters
 {
     private static readonly Dictionary<int, int> Classes = [];
-    private static readonly Dictionary<int, int[]> Mappings = [];
+    private static readonly Dictionary<int, (int[] Codes, bool IsCanonical)> Mappings = [];
     private static readonly Dictionary<(int First, int Second), int> Composites = [];
 
     static UnicodeCharacters()
@@ -30,7 +30,8 @@ internal static class UnicodeCharacters
     public static int CombiningClass(int code) => Classes.GetValueOrDefault(code);
 
     /// <summary>Returns one step of the canonical or compatibility decomposition; empty if there is none.</summary>
-    public static ReadOnlySpan<int> Mapping(int code) => Mappings.GetValueOrDefault(code);
+    public static ReadOnlySpan<int> Mapping(int code, bool onlyCanonical) =>
+        Mappings.TryGetValue(code, out var mapping) && (mapping.IsCanonical || !onlyCanonical) ? mapping.Codes : [];
 
     public static bool TryCompose(int first, int second, out int composite) =>
         Composites.TryGetValue((first, second), out composite);
@@ -43,13 +44,13 @@ internal static class UnicodeCharacters
 
     private static void ReadMapping(int page, string entry)
     {
-        var sign = entry.AsSpan().IndexOfAny('~', '=');
+        var sign = entry.AsSpan().IndexOfAny('~', '=', ':');
         var (first, last) = ReadRange(entry[..sign]);
         int[] mapping = [.. entry[(sign + 1)..].Split('.').Select(Number)];
         for (var code = first; code <= last; code++)
         {
             int[] own = [.. mapping.AsSpan(..^1), mapping[^1] + code - first];
-            Mappings[page + code] = own;
+            Mappings[page + code] = (own, entry[sign] != '~');
             if (entry[sign] == '=')
             {
                 Composites[(own[0], own[1])] = page + code;

@@ -32,6 +32,10 @@ def composes(code):
     return not is_compatible and len(mapping) == 2 and code not in excluded | set(classes) and mapping[0] not in classes
 
 
+def sign(code):
+    return "=" if composes(code) else "~" if mappings[code][0] else ":"
+
+
 def ranges(codes, follows):
     """Neighbours that go on as the first of them began: [first, count]."""
     found = []
@@ -45,7 +49,7 @@ def ranges(codes, follows):
 
 def goes_on(first, code):
     start, mapping = mappings[first][1], mappings[code][1]
-    return composes(first) == composes(code) and mapping == start[:-1] + [start[-1] + code - first]
+    return sign(first) == sign(code) and mapping == start[:-1] + [start[-1] + code - first]
 
 
 def written(code, count):
@@ -54,7 +58,7 @@ def written(code, count):
 
 pages = {}
 for first, count in ranges(mappings, goes_on):
-    entry = written(first & 0xFF, count) + "~="[composes(first)] + ".".join(f"{part:X}" for part in mappings[first][1])
+    entry = written(first & 0xFF, count) + sign(first) + ".".join(f"{part:X}" for part in mappings[first][1])
     pages.setdefault(first >> 8, []).append(entry)
 by_class = {}
 for first, count in ranges(classes, lambda first, code: classes[first] == classes[code]):

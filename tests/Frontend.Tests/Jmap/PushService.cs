@@ -54,6 +54,9 @@ internal sealed class PushService : IAsyncDisposable
     /// <summary>The status of the next answer for a device.</summary>
     public ConcurrentDictionary<string, int> NextStatus { get; } = [];
 
+    /// <summary>The answers for a device wait for this task.</summary>
+    public ConcurrentDictionary<string, Task> Delays { get; } = [];
+
     public Task StartAsync() => _server.StartAsync();
 
     public Task<PushedMessage> NextAsync(string device) =>
@@ -76,7 +79,9 @@ internal sealed class PushService : IAsyncDisposable
         await http.Request.Body.CopyToAsync(body);
         var device = http.Request.Path.Value![1..];
         http.Response.StatusCode = NextStatus.TryRemove(device, out var status) ? status : 201;
+        var delay = Delays.GetValueOrDefault(device, Task.CompletedTask);
         Of(device).Writer.TryWrite(
             new(http.Request.Headers.ToDictionary(one => one.Key, one => one.Value.ToString()), body.ToArray()));
+        await delay.WaitAsync(http.RequestAborted);
     }
 }

@@ -32,7 +32,6 @@ public abstract partial class WriteSuite
     [InlineData("'name':''", "name")]
     [InlineData("'name':'a/b'", "name")]
     [InlineData("'name':'a\\u0000'", "name")]
-    [InlineData("'name':'inbox'", "name")]
     [InlineData("'name':'Other Users'", "name")]
     [InlineData("'name':'a','parentId':'#c'", "parentId")]
     [InlineData("'name':'a','role':'trash'", "role")]
@@ -105,6 +104,31 @@ public abstract partial class WriteSuite
         await UpdateAsync(bob, id, "'isSubscribed':false", ann);
         Assert.Equal(
             ("a F1  0 true", "a F1  0 false"), (await DescribeAsync(ann, id), await DescribeAsync(bob, id, ann)));
+    }
+
+    [Fact]
+    public async Task Names_are_normalized_and_a_duplicate_names_the_existing_Mailbox()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var set = await MailboxesAsync(
+            ann, "'create':('a':('name':'e\u0301²'),'b':('name':'\u00E9²'),'c':('name':'inbox')),"
+            + "'update':('F2':('name':'\u212B'),'F3':('name':'inbox'))");
+        Assert.Equal("\u00E9² \u00C5", $"{set["created"]!["a"]!["name"]} {set["updated"]!["F2"]!["name"]}");
+        Assert.All(["b", "c", "F3"], id => Assert.Equal("alreadyExists", ErrorOf(set, id)));
+        Assert.Equal((string?)set["created"]!["a"]!["id"], (string?)set["notCreated"]!["b"]!["existingId"]);
+    }
+
+    [Fact]
+    public async Task A_read_only_account_allows_only_changes_of_subscriptions()
+    {
+        using JmapClient ann = await nodes.NewUserAsync(), bob = await nodes.NewUserAsync();
+        await ShareAsync(ann, bob, "lr");
+        Assert.Equal("forbidden", await UpdateAsync(bob, "F1", "'isSubscribed':false,'sortOrder':3", ann));
+        Assert.Null(await UpdateAsync(bob, "F1", "'isSubscribed':false", ann));
+        Assert.EndsWith("0 false", await DescribeAsync(bob, "F1", ann), StringComparison.Ordinal);
+        Assert.Equal(
+            "accountReadOnly",
+            await bob.ErrorAsync("Mailbox/set", Json($"'accountId':'{ann.AccountId}','destroy':['F1']")));
     }
 
     private static Task<JsonNode> MailboxesAsync(JmapClient user, string fields) =>

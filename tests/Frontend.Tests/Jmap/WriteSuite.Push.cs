@@ -164,6 +164,23 @@ public abstract partial class WriteSuite
     }
 
     [Fact]
+    public async Task A_slow_service_delays_no_other_device_and_then_gets_the_latest_state()
+    {
+        using var ann = await nodes.NewUserAsync();
+        await SubscribeAsync(ann, "slow");
+        await SubscribeAsync(ann, "fast");
+        var answer = new TaskCompletionSource();
+        nodes.Push.Delays["slow"] = answer.Task;
+        await ImportAsync(ann);
+        await Task.WhenAll(nodes.Push.NextAsync("slow"), nodes.Push.NextAsync("fast"));
+        await ImportAsync(ann);
+        var latest = await nodes.Push.NextAsync("fast");
+        Assert.Equal(0, nodes.Push.CountUnread("slow"));
+        answer.SetResult();
+        Assert.Equal(latest.Body, (await nodes.Push.NextAsync("slow")).Body);
+    }
+
+    [Fact]
     public async Task A_subscription_belongs_to_its_app_password_and_hides_its_secrets()
     {
         using var ann = await nodes.NewUserAsync();

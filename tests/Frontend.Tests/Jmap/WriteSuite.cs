@@ -54,12 +54,25 @@ public abstract partial class WriteSuite(WriteNodes nodes)
         Assert.Equal("F1 | $flagged", await ShowAsync(ann, id));
     }
 
+    [Fact]
+    public async Task A_keyword_may_have_255_characters_and_false_removes_it_only_in_a_path()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var (id, word) = (await ImportAsync(ann), new string('k', 255));
+        Assert.Null(await UpdateAsync(ann, id, $"'keywords':('{word}':true,'$seen':true)"));
+        Assert.Equal("invalidProperties", await UpdateAsync(ann, id, $"'keywords/{word}k':true"));
+        Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'keywords':('$seen':false)"));
+        Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'mailboxIds/F1':false"));
+        Assert.Null(await UpdateAsync(ann, id, "'keywords/$seen':false"));
+        Assert.Equal($"F1 | {word}", await ShowAsync(ann, id));
+    }
+
     [Theory]
     [InlineData("'mailboxIds':()", "invalidProperties")]
     [InlineData("'mailboxIds/F1':null", "invalidProperties")]
     [InlineData("'mailboxIds/F999':true", "invalidProperties")]
     [InlineData("'keywords/a b':true", "invalidProperties")]
-    [InlineData("'keywords/a':false", "invalidProperties")]
+    [InlineData("'keywords/a':1", "invalidProperties")]
     [InlineData("'subject':'other'", "invalidProperties")]
     [InlineData("'size':null", "invalidProperties")]
     [InlineData("'colour':1", "invalidProperties")]
@@ -211,6 +224,7 @@ public abstract partial class WriteSuite(WriteNodes nodes)
         await ShareAsync(ann, bob, "lrs");
         Assert.Null(await UpdateAsync(bob, id, "'keywords/$seen':true", ann));
         Assert.Equal("forbidden", await UpdateAsync(bob, id, "'keywords':('x':true)", ann));
+        Assert.Equal("forbidden", await UpdateAsync(bob, id, "'keywords':('$flagged':true)", ann));
         Assert.Equal("invalidProperties", await UpdateAsync(bob, id, "'mailboxIds/F2':true", ann));
         Assert.Equal("notFound", await UpdateAsync(bob, hidden, "'keywords/$seen':true", ann));
         Assert.Equal(

@@ -20,8 +20,8 @@ public sealed class FolderBook(
     /// <summary>A mailbox with at least this many keywords is scanned for unused ones when it is loaded.</summary>
     public const int KeywordsCheckedFrom = 32;
 
-    /// <summary>The maximum length of a keyword, in characters.</summary>
-    public const int KeywordLengthMax = 100;
+    /// <summary>The maximum length of a keyword, in characters (RFC 8621 §4.1.1).</summary>
+    public const int KeywordLengthMax = 255;
 
     public const int FoldersMost = 10_000;
 
