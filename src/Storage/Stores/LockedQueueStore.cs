@@ -6,13 +6,16 @@ namespace MailCluster.Storage.Stores;
 
 internal sealed record TenantBacklog(TenantId Tenant, long Copies, long Octets);
 
-/// <summary>Reads the outbound mail of locked and terminated tenants. Each query scans the queue.</summary>
+/// <summary>Reads the outbound mail of locked and terminated tenants, by the index spool_tenant.</summary>
 internal sealed class LockedQueueStore(ISqlEngine engine)
 {
     /// <summary>The mark is <see cref="SpoolMarks.Quarantined"/>. The quarantine has its own limit.</summary>
-    private const string IsOutbound = "NOT local AND (marks & 32) = 0";
+    private const string IsOutbound = "NOT local AND (marks & 32) = 0 AND octets >= 0";
 
     private const string Locked = "SELECT tenant FROM tenant_lock WHERE lifted IS NULL";
+
+    /// <summary>With a join instead, PostgreSQL would scan the whole queue.</summary>
+    private const string OfLocked = $"FROM spool WHERE {IsOutbound} AND tenant = l.tenant";
 
     public ValueTask<ImmutableArray<SpoolRow>> ListAsync(
         TenantId tenant, SpoolId after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
@@ -28,8 +31,8 @@ internal sealed class LockedQueueStore(ISqlEngine engine)
             {
                 var count = await session.NumberAsync($"SELECT count(*) FROM ({Locked}) l").ConfigureAwait(false) ?? 0;
                 return (count, count == 0 ? [] : await session.ListAsync(
-                    "SELECT tenant, count(*), CAST(sum(octets) AS bigint) FROM spool "
-                    + $"WHERE {IsOutbound} AND tenant IN ({Locked}) GROUP BY tenant",
+                    $"SELECT l.tenant, (SELECT count(*) {OfLocked}), (SELECT CAST(sum(octets) AS bigint) {OfLocked}) "
+                    + $"FROM ({Locked}) l WHERE (SELECT count(*) {OfLocked}) > 0",
                     static row => new TenantBacklog(new(row.Number(0)), row.Number(1), row.Number(2)))
                     .ConfigureAwait(false));
             },

@@ -205,8 +205,8 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         Assert.Equal(7, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
-        Assert.Equal(76, (await OpenAsync()).Migrations);
-        Assert.Equal(83, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(81, (await OpenAsync()).Migrations);
+        Assert.Equal(88, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(

@@ -4,6 +4,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 internal static class LaterMigrations
 {
     public const string Undo =
+        "DROP INDEX spool_tenant; " +
         UndoJmapSending +
         UndoLanguage +
         UndoParties +

@@ -219,7 +219,7 @@ public sealed class PostgresStoreTests : IDisposable
         await _engine.ExecuteAsync(
             "BEGIN; SET LOCAL lock_timeout = 1500; LOCK TABLE spool IN ROW EXCLUSIVE MODE; COMMIT");
         await vacuum.RollbackAsync(Token);
-        Assert.Equal(70, (await opening).Migrations);
+        Assert.Equal(75, (await opening).Migrations);
     }
 
     [Fact]
