@@ -96,7 +96,8 @@ public sealed class JmapClient(Uri server, string address, string password, Http
 
     private JsonObject Complete((string Method, object Arguments) call)
     {
-        var arguments = JsonNode.Parse(call.Arguments as string ?? JsonSerializer.Serialize(call.Arguments))!.AsObject();
+        var arguments =
+            JsonNode.Parse(call.Arguments as string ?? JsonSerializer.Serialize(call.Arguments))!.AsObject();
         if (call.Method.Split('/')[0] is not ("Core" or "PushSubscription"))
         {
             arguments.TryAdd("accountId", AccountId);

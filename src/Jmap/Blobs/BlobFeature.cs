@@ -105,7 +105,7 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
             return Problem.OverLimit("maxSizeUpload", SizeLimit, StatusCodes.Status413PayloadTooLarge);
         }
 
-        http.Response.StatusCode = StatusCodes.Status201Created;
+        // RFC 8620 §6.1 names no status, and aerc takes 201 for an error.
         JsonResponse.Send(http.Response, new JsonObject
         {
             ["accountId"] = account.Id,

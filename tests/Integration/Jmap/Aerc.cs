@@ -23,6 +23,7 @@ internal sealed class Aerc : IDisposable
             unsafe-accounts-conf = true
             disable-ipc = true
             log-file = {_home.File("log")}
+            log-level = debug
             [ui]
             stylesets-dirs = {root}/usr/share/aerc/stylesets
             [templates]
@@ -48,7 +49,9 @@ internal sealed class Aerc : IDisposable
     public void Await(string text, bool isShown = true) => Until.True(
         () => Screen.Contains(text, StringComparison.Ordinal) == isShown,
         $"aerc {(isShown ? "shows" : "no longer shows")} '{text}'",
-        state: () => Screen + File.ReadAllText(_home.File("log")));
+        state: Describe);
+
+    public string Describe() => Screen + string.Join('\n', File.ReadLines(_home.File("log")).TakeLast(40));
 
     public void Dispose()
     {

@@ -29,7 +29,8 @@ internal sealed class Follower(Func<JmapClient> client, string accountId, Random
             _known[type] = hasFollowed ? _known[type] : fresh;
             foreach (string id in this[type].Keys.Union(fresh.Objects.Keys))
             {
-                (JsonNode? own, JsonNode? listed) = (this[type].GetValueOrDefault(id), fresh.Objects.GetValueOrDefault(id));
+                (JsonNode? own, JsonNode? listed) =
+                    (this[type].GetValueOrDefault(id), fresh.Objects.GetValueOrDefault(id));
                 Assert.True(JsonNode.DeepEquals(own, listed), $"{type} {id} is {own} instead of {listed}");
             }
 

@@ -21,9 +21,9 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
         (int ann, int bob) = (shared.TakeUser(), shared.TakeUser());
         Cluster[1].Deliver(ann, Message("Quarterly figures"));
         int home = Cluster.HomeOf(ann);
+        Node other = Cluster[1 + (home % SharedCluster.Nodes)];
         string accounts = Example("ini").Replace("ann", Node.User(ann).Split('@')[0], StringComparison.Ordinal).Replace(
-            "PASSWORD@mail.example.test",
-            $"{Node.Password(ann)}@{Cluster[1 + (home % SharedCluster.Nodes)].Endpoint("web")}", StringComparison.Ordinal);
+            "PASSWORD@mail.example.test", $"{Node.Password(ann)}@{other.Endpoint("web")}", StringComparison.Ordinal);
         using Aerc aerc = new(accounts, shared.Files.File("ca.pem"));
         using ImapDialogue imap = new(Cluster[home].Endpoint("imaps"), ann);
 
@@ -50,7 +50,7 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
 
         void AwaitStatus(string folder, string counts) => Until.True(
             () => imap.Ask($"STATUS {folder} (MESSAGES UNSEEN)")[0].Contains(counts, StringComparison.Ordinal),
-            $"{folder} has {counts}");
+            $"{folder} has {counts}", state: aerc.Describe);
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
             $$"""{ "smtp": "{{node.Smtp}}", "pop3": "{{node.Pop3}}", "jmap": "{{node.Endpoint("web")}}" }""");
         Cluster.Admin(1, "domain", "add", "jmap-load.test", "--tenant", "jmap-load");
         using Workplace workplace = new();
-        Cluster.Admin(1, "user", "import", workplace.Write(
+        Cluster.Admin(1, "import", "users", workplace.Write(
             "users.csv", "address,password\nu1@jmap-load.test,webmail-load-1\nu2@jmap-load.test,webmail-load-2\n"));
         Scenario scenario = ScenarioFile.Parse(
             $$"""

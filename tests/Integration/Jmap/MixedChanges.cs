@@ -140,7 +140,8 @@ internal sealed class MixedChanges(Node[] nodes, int owner, int colleague, int s
     {
         string[] all = Folders(imap);
         string[] made = [.. all.Where(static name => char.IsDigit(name[^1]))];
-        string[] leaves = [.. made.Where(one => !all.Any(name => name.StartsWith(one + "/", StringComparison.Ordinal)))];
+        string[] leaves =
+            [.. made.Where(one => !all.Any(name => name.StartsWith(one + "/", StringComparison.Ordinal)))];
         string name = $"f{++_names}";
         string command = leaves.Length < 2 ? $"CREATE {Pick("", "Archive/", "INBOX/")}{name}" : Pick(
             $"CREATE {Pick(made)}/{name}", $"RENAME {Pick(made)} {name}", $"DELETE {Pick(leaves)}",
@@ -205,7 +206,8 @@ internal sealed class MixedChanges(Node[] nodes, int owner, int colleague, int s
                 email.All(static row => row.Flags.Contains("\\Seen", StringComparison.Ordinal)),
                 email.Any(static row => row.Flags.Contains("work", StringComparison.OrdinalIgnoreCase)))).Order(),
             follower["Email"].Select(static email => (
-                email.Key, string.Join(' ', email.Value["mailboxIds"]!.AsObject().Select(static one => one.Key).Order()),
+                email.Key,
+                string.Join(' ', email.Value["mailboxIds"]!.AsObject().Select(static one => one.Key).Order()),
                 email.Value["keywords"]!["$seen"] is not null, email.Value["keywords"]!["work"] is not null)).Order());
     }
 }

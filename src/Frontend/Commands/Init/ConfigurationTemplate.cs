@@ -18,7 +18,6 @@ internal static class ConfigurationTemplate
         InitRequest request, string dataDirectory, string masterKeyFile, CertificateFiles? certificate, bool hasIPv6)
     {
         var any = hasIPv6 ? "[::]" : "0.0.0.0";
-        var port80 = request.AcmeUrl is null ? "// " : "";
         return $$"""
             // Written by "mailcluster init". Every setting is described in configuration.md.
             // After a change, run "mailcluster reload". It names the settings that need a restart.
@@ -69,15 +68,7 @@ internal static class ConfigurationTemplate
                 },
                 // ManageSieve, through which webmail and mail clients edit filters.
                 "Sieve": { "Bindings": [{ "Name": "sieve", "Endpoint": "{{any}}:4190", "Tls": "StartTls" }] },
-                // The console, the admin API for tokens, and the settings that mail clients look up.
-                "Web": {
-                  "Bindings": [
-                    // Port 80 only answers ACME challenges and redirects to HTTPS.
-                    {{port80}}{ "Name": "redirect", "Endpoint": "{{any}}:80", "Tls": "None", "RedirectToHttps": true },
-                    { "Name": "web", "Endpoint": "{{any}}:443", "Tls": "Implicit" }
-                  ]
-                },
-                "Jmap": { "Enabled": true },
+            {{Web(any, request.AcmeUrl is null ? "// " : "")}}
                 // The admin API, health checks and metrics. Keep them on loopback: they do not use TLS.
                 "Http": { "Endpoint": "127.0.0.1:8080" }
               }
@@ -85,6 +76,19 @@ internal static class ConfigurationTemplate
 
             """.ReplaceLineEndings("\n");
     }
+
+    /// <param name="port80">Comments the line out, or is empty.</param>
+    private static string Web(string any, string port80) => $$"""
+            // The console, the admin API for tokens, and the settings that mail clients look up.
+            "Web": {
+              "Bindings": [
+                // Port 80 only answers ACME challenges and redirects to HTTPS.
+                {{port80}}{ "Name": "redirect", "Endpoint": "{{any}}:80", "Tls": "None", "RedirectToHttps": true },
+                { "Name": "web", "Endpoint": "{{any}}:443", "Tls": "Implicit" }
+              ]
+            },
+            "Jmap": { "Enabled": true },
+        """;
 
     /// <param name="rspamd">Comments the line out, or is empty.</param>
     private static string Filters(string rspamd) => $$"""
