@@ -118,8 +118,10 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
         Assert.True(result.Verdict!.IsGreen, result.Verdict.ToString());
     }
 
+    /// <summary>aerc 0.20 crashes when it moves a message without a Message-ID.</summary>
     private static string Message(string subject) =>
-        $"From: sender@example.org\r\nSubject: {subject}\r\n\r\nThe text of {subject}\r\n";
+        $"From: sender@example.org\r\nMessage-ID: <{Guid.NewGuid()}@example.org>\r\n"
+        + $"Subject: {subject}\r\n\r\nThe text of {subject}\r\n";
 
     private static string Example(string language) =>
         File.ReadAllText(Path.Combine(Programs.Root, "docs/jmap.md")).Split($"```{language}\n")[1].Split("```")[0];
