@@ -65,15 +65,13 @@ internal sealed class EmailSet(NewEmails creations, JmapFeatures features)
         var normal = new JsonObject();
         foreach (var (path, value) in patch)
         {
-            var member = path.Split('/', 2) switch
+            var key = path.Split('/', 2) switch
             {
                 ["keywords", var keyword] when Ascii.IsValid(keyword) => path.ToLowerInvariant(),
                 ["mailboxIds", var id] => $"mailboxIds/{request.Resolve(id)}",
-                _ => null,
+                _ => path,
             };
-
-            // The RFC removes a member with null, but many clients mark mail as unread with false.
-            normal[member ?? path] = member is not null && value.AsFlag() == false ? null : value?.DeepClone();
+            normal[key] = value?.DeepClone();
         }
 
         return normal;

@@ -55,7 +55,7 @@ public abstract partial class WriteSuite(WriteNodes nodes)
     }
 
     [Fact]
-    public async Task A_keyword_may_have_255_characters_and_false_removes_it_only_in_a_path()
+    public async Task A_keyword_may_have_255_characters_and_only_null_removes_it()
     {
         using var ann = await nodes.NewUserAsync();
         var (id, word) = (await ImportAsync(ann), new string('k', 255));
@@ -63,7 +63,7 @@ public abstract partial class WriteSuite(WriteNodes nodes)
         Assert.Equal("invalidProperties", await UpdateAsync(ann, id, $"'keywords/{word}k':true"));
         Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'keywords':('$seen':false)"));
         Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'mailboxIds/F1':false"));
-        Assert.Null(await UpdateAsync(ann, id, "'keywords/$seen':false"));
+        Assert.Null(await UpdateAsync(ann, id, "'keywords/$seen':null"));
         Assert.Equal($"F1 | {word}", await ShowAsync(ann, id));
     }
 
@@ -73,6 +73,7 @@ public abstract partial class WriteSuite(WriteNodes nodes)
     [InlineData("'mailboxIds/F999':true", "invalidProperties")]
     [InlineData("'keywords/a b':true", "invalidProperties")]
     [InlineData("'keywords/a':1", "invalidProperties")]
+    [InlineData("'keywords/a':false", "invalidProperties")]
     [InlineData("'subject':'other'", "invalidProperties")]
     [InlineData("'size':null", "invalidProperties")]
     [InlineData("'colour':1", "invalidProperties")]
