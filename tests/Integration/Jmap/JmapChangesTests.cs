@@ -4,6 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Jmap;
 
+/// <summary>MAILCLUSTER_JMAP_SEEDS sets the number of seeds.</summary>
 [Trait("Group", "quick")]
 public sealed class JmapChangesTests(ITestOutputHelper output)
 {
