@@ -20,7 +20,7 @@ internal sealed class JmapServer(
     JmapSettings settings, AccessDependencies access, EmailIndexer indexer, ClusterUpgrade upgrade, JmapMetrics metrics,
     MailboxProtocols protocols)
 {
-    /// <summary>Kestrel discards this much of a body beyond the limits, so that the client can read the error.</summary>
+    /// <summary>Kestrel discards this much of a body beyond the limits, so the client can read the error.</summary>
     private const long DiscardedBytesMax = 256 << 20;
 
     private static readonly Problem Upgrading = Problem.Unavailable with

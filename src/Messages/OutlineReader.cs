@@ -71,6 +71,10 @@ internal sealed class OutlineReader
     private static string Cut(string? text) => text is not { Length: > LengthMax } ? text ?? ""
         : text[..(char.IsHighSurrogate(text[LengthMax - 1]) ? LengthMax - 1 : LengthMax)];
 
+    /// <summary>In an id such as "logo(1).png", the parentheses are part of what the HTML refers to.</summary>
+    private static string BareId(string? field) =>
+        (field?.Trim() is ['<', .., '>'] ? field : FieldText.WithoutComments(field)).Trim('<', '>', ' ', '\t');
+
     private string Decode(string? raw) =>
         string.IsNullOrEmpty(raw) ? "" : Cut(MailText.Decode(FieldText.Bytes(raw), null, _tree.FindHint));
 
@@ -92,7 +96,7 @@ internal sealed class OutlineReader
             Name = header.FileNames.FirstOrDefault(static name => name.Length > 0) is { } file
                 ? Cut(EncodedWords.Decode(file, _tree.FindHint)) : "",
             Disposition = Decode(header.Disposition?.Value).ToLowerInvariant(),
-            Cid = Decode(FieldText.WithoutComments(header[HeaderId.ContentId]).Trim('<', '>', ' ', '\t')),
+            Cid = Decode(BareId(header[HeaderId.ContentId])),
             Language = Decode(FieldText.WithoutComments(header[HeaderId.ContentLanguage])),
             Location = header[HeaderId.ContentLocation] is { } location
                 ? Cut(EncodedWords.Decode(string.Concat(location.Split(' ', '\t')), _tree.FindHint)) : "",

@@ -32,6 +32,9 @@ public sealed class RunningNode : IAsyncLifetime
     /// <summary>Additional settings, by their keys under "MailCluster".</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
+    /// <summary>The end of the log, once the node has started.</summary>
+    public FailureLog? Log { get; private set; }
+
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");
 
     public async ValueTask InitializeAsync()
@@ -69,7 +72,7 @@ public sealed class RunningNode : IAsyncLifetime
         }
 
         ReadyRsaKeys.UseForDkim();
-        _node = await Composition.OpenAsync(options, new FailureLog(), Time);
+        _node = await Composition.OpenAsync(options, Log = new FailureLog(), Time);
         await _node.StartAsync(CancellationToken.None);
     }
 

@@ -25,7 +25,7 @@ internal static class BlobIds
 
     public static string OfMessage(BodyId body) => Ids.Format(Message, body.Value);
 
-    public static string OfPart(string message, OutlinePart part) => message + Ids.Format(Part, part.Number);
+    public static string OfPart(string message, int number) => message + Ids.Format(Part, number);
 }
 
 /// <summary>

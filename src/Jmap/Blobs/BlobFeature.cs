@@ -37,12 +37,12 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
         headers.XContentTypeOptions = "nosniff";
         headers.ContentSecurityPolicy = "sandbox; default-src 'none'; frame-ancestors 'none'";
         headers.CacheControl = "private, immutable, max-age=31536000";
-        headers.Append(HeaderNames.Vary, HeaderNames.Authorization);
+        headers.Append(HeaderNames.Vary, "Authorization, Sec-Fetch-Dest");
         headers.AcceptRanges = "bytes";
 
         // Some clients do not escape the plus sign of a type such as image/svg+xml.
-        var type = http.Request.Query["type"].ToString();
-        type = type.Contains(';') ? type : type.Replace(' ', '+');
+        var pieces = http.Request.Query["type"].ToString().Split(';');
+        var type = string.Join(';', [pieces[0].Trim().Replace(' ', '+'), .. pieces[1..]]);
 
         // The console's policy allows scripts and styles of its own origin.
         var isLoadedAsCode = http.Request.Headers["Sec-Fetch-Dest"].ToString()
@@ -141,13 +141,13 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
         }
     }
 
-    /// <summary>A copy is an upload. One call copies no more than is kept, so that all its results exist.</summary>
+    /// <summary>A copy is an upload. A request copies no more than is kept, so all its results exist.</summary>
     private async ValueTask<MethodResult> CopyAsync(JmapCall call)
     {
         var fromId = call.Arguments.RequiredText("fromAccountId");
         var ids = call.Arguments.Require("blobIds").Texts("blobIds") ?? [];
-        if ((call.Arguments.CheckArguments() ?? (ids.Length > CoreFeature.MaxObjectsInSet
-            ? JmapError.TooManyObjects(CoreFeature.MaxObjectsInSet) : null)) is { } error)
+        if ((call.Arguments.CheckArguments() ?? JmapError.CheckCount(ids.Length, CoreFeature.MaxObjectsInSet))
+            is { } error)
         {
             return error;
         }
@@ -157,10 +157,11 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
             return new JmapError("fromAccountNotFound");
         }
 
-        var (copied, notCopied, room) = (new JsonObject(), new JsonObject(), uploads.OctetsPerUser);
+        var (copied, notCopied) = (new JsonObject(), new JsonObject());
         foreach (var id in ids.Distinct())
         {
             var blob = await finder.FindAsync(call with { Account = source }, id);
+            var room = uploads.OctetsPerUser - call.Request.CopiedOctets;
             if (blob is null || blob.Size > Math.Min(settings.MaxUploadSize, room))
             {
                 notCopied[id] = (blob is null ? JmapError.NotFound
@@ -171,7 +172,7 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
 
             await using var content = blob.Open();
             copied[id] = (await uploads.AddAsync(call, content))?.Id;
-            room -= blob.Size;
+            call.Request.CopiedOctets += blob.Size;
         }
 
         return new JsonObject

@@ -81,8 +81,14 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
         return await writer.RespondAsync(creations.Respond);
     }
 
-    public ValueTask ComposeAsync(AccountWriter writer, Creations creations) =>
-        AddAsync(writer, creations, isImport: false);
+    public async ValueTask ComposeAsync(AccountWriter writer, Creations creations)
+    {
+        await AddAsync(writer, creations, isImport: false);
+        foreach (var (email, created) in creations.Created)
+        {
+            EmailComposer.AddBlobIds(email, created);
+        }
+    }
 
     private static EmailWrite CopyOf(JmapCall call, string key, JsonObject value, StoredEmail? original) =>
         new(key, original?.Id, (account, copy) =>

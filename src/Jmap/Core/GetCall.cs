@@ -27,8 +27,7 @@ internal sealed class GetCall
 
     /// <summary>Call it after reading any further arguments.</summary>
     public JmapError? Check() => _call.Arguments.CheckArguments()
-        ?? (_call.Arguments.List("ids")?.Count > CoreFeature.MaxObjectsInGet
-            ? JmapError.TooManyObjects(CoreFeature.MaxObjectsInGet) : null);
+        ?? JmapError.CheckCount(_call.Arguments.List("ids")?.Count, CoreFeature.MaxObjectsInGet);
 
     /// <summary>Keeps only the requested objects and properties, in the order of the request.</summary>
     /// <param name="objects">Each has an "id".</param>

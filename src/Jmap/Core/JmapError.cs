@@ -29,6 +29,8 @@ internal sealed record JmapError(string Type, string? Description = null)
     public static JmapError TooManyObjects(int limit) =>
         new("requestTooLarge", $"One call can handle at most {limit} objects.");
 
+    public static JmapError? CheckCount(int? objects, int limit) => objects > limit ? TooManyObjects(limit) : null;
+
     /// <summary>Adds a further property, such as "existingId".</summary>
     public JmapError With(string name, JsonNode value) => this with { Details = [.. Details, (name, value)] };
 

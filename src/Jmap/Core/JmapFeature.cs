@@ -45,7 +45,8 @@ internal sealed record Capability(string Uri)
 
 /// <summary>Serves the URLs below /jmap/NAME for a user who has logged in. A GET route also gets HEAD.</summary>
 /// <param name="ServeAsync">Receives the decoded segments after the name. Returns null if it has answered.</param>
-internal sealed record JmapRoute(string Method, string Name, Func<JmapRequest, string[], ValueTask<Problem?>> ServeAsync)
+internal sealed record JmapRoute(
+    string Method, string Name, Func<JmapRequest, string[], ValueTask<Problem?>> ServeAsync)
 {
     /// <summary>The name of the limit on a user's concurrent requests to this route, if it has one.</summary>
     public string? ConcurrencyLimit { get; init; }

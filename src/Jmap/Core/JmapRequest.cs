@@ -29,10 +29,9 @@ internal sealed class JmapRequest(
     /// <summary>The cache of <see cref="Mailboxes.OpenAccounts"/>.</summary>
     public Dictionary<MailboxId, MailAccount?> Opened { get; } = [];
 
-    /// <summary>The mailbox that the login has opened. A master login opens another user's.</summary>
-    public JmapAccount Primary { get; } = user.Delegation is { } other
-        ? new(user.Mailbox, other.Address, IsPersonal: false, other.Rights, other.Rights, user.SwitchedOff)
-        : new(user.Mailbox, user.Address, IsPersonal: true, AccessRights.Owner, AccessRights.Owner, user.SwitchedOff);
+    /// <summary>The user's own mailbox.</summary>
+    public JmapAccount Primary { get; } =
+        new(user.Mailbox, user.Address, IsPersonal: true, AccessRights.Owner, AccessRights.Owner, user.SwitchedOff);
 
     /// <summary>Whether others share anything with the user, if a call has read that. False saves a query.</summary>
     public bool? HasShares { get; set; }
@@ -40,6 +39,9 @@ internal sealed class JmapRequest(
     public string[] Using { get; set; } = [];
 
     public Dictionary<string, string> CreatedIds { get; } = [];
+
+    /// <summary>The bytes that the calls of Blob/copy have stored.</summary>
+    public long CopiedOctets { get; set; }
 
     /// <summary>The bytes that the response may still take.</summary>
     public long Room => ResponseBytesMax - _reserved;
@@ -60,7 +62,7 @@ internal sealed class JmapRequest(
         id == Primary.Id ? Primary : Array.Find(await ListAccountsAsync(), account => account.Id == id);
 
     public async ValueTask<JmapAccount[]> ListAccountsAsync() => _accounts ??=
-        HasShares == false || user.Delegation is not null ? [Primary] :
+        HasShares == false ? [Primary] :
         [
             Primary,
             .. (await services.Shares.ListReceivedAsync(user.Account, null, ShareKind.Mailbox, ShareKind.Folder))

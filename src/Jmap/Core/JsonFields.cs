@@ -64,6 +64,10 @@ internal sealed class JsonFields(JsonObject source)
         name, static node => node is JsonObject map && map.All(static pair => pair.Value.AsFlag() == true)
             ? map.Select(static pair => pair.Key).ToArray() : null, "must be an object whose values are all true");
 
+    /// <summary>Accepts these fields with any value.</summary>
+    public void Ignore(Func<string, bool> isIgnored) =>
+        _read.UnionWith(source.Select(static pair => pair.Key).Where(isIgnored));
+
     public JsonFields Require(string name)
     {
         if (source[name] is null)
@@ -94,7 +98,7 @@ internal sealed class JsonFields(JsonObject source)
     public JmapError? CheckProperties() => FindProblem("is not a property that can be set") is { } text
         ? JmapError.InvalidProperties(text, _invalid.Select(static one => one.Name)) : null;
 
-    /// <summary>An unknown field with the value null is accepted, because typed clients write all their fields.</summary>
+    /// <summary>An unknown field that is null is accepted, because typed clients write all their fields.</summary>
     private string? FindProblem(string unknown)
     {
         foreach (var (name, value) in source)

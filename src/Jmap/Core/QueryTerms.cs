@@ -85,11 +85,7 @@ internal class QueryTerms(JmapCall call)
             var fields = new JsonFields(entry);
             sort.Add(new(fields.RequiredText("property"), fields.Flag("isAscending") ?? true, fields.Text("keyword")));
             var collation = fields.Text("collation");
-            foreach (var (further, _) in entry)
-            {
-                _ = fields.Node(further);
-            }
-
+            fields.Ignore(static _ => true);
             var problem = !known.Contains(sort[^1].Property) ? $"Sort by one of: {string.Join(", ", known)}."
                 : collation is not null && !Comparator.Collations.Contains(collation) ? "The collation is unknown."
                 : sort.Count > ComparatorsMax ? $"A sort can have at most {ComparatorsMax} comparators." : null;

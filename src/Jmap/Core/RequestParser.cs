@@ -72,10 +72,13 @@ internal static class RequestParser
         Invocation[] read = [.. calls.Select(ReadCall).OfType<Invocation>()];
         var created = request["createdIds"];
         return read.Length < calls.Count ? NotRequest("Each call must be an array of a name, an object and an id.")
-            : created is null || (created is JsonObject ids && ids.All(static pair => pair.Value.AsText() is not null))
+            : created is null || (created is JsonObject ids && ids.All(static pair => IsId(pair.Value)))
                 ? (new([.. used.Distinct()], read, created?.AsObject()), null)
             : NotRequest("'createdIds' must map creation ids to ids.");
     }
+
+    /// <summary>Every use of a creation id repeats its value, so the length matters (invariant I8).</summary>
+    private static bool IsId(JsonNode? value) => value.AsText() is { } id && Ids.IsValid(id);
 
     private static Invocation? ReadCall(JsonNode? call) =>
         call is JsonArray and [var first, JsonObject arguments, var last]

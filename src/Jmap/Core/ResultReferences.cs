@@ -36,7 +36,8 @@ internal static class ResultReferences
             }
 
             var (found, isList) = (new List<JsonNode?>(), false);
-            if (JsonPatch.Split(path) is not ["", .. var tokens] || !Find(response.Arguments, tokens, found, ref isList))
+            if (JsonPatch.Split(path) is not ["", .. var tokens]
+                || !Find(response.Arguments, tokens, found, ref isList))
             {
                 return Invalid($"The response to '{id}' has nothing at '{path}'.");
             }

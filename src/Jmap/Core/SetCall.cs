@@ -85,10 +85,13 @@ internal sealed class Creations(JmapCall call, string argument)
 
     public bool HasFailures => _notCreated.Count > 0;
 
+    /// <summary>The objects that have been created so far, each with its entry in the response.</summary>
+    public IEnumerable<(JsonObject Value, JsonObject Result)> Created =>
+        Objects.Where(one => _created.ContainsKey(one.Id)).Select(one => (one.Value, _created[one.Id]!.AsObject()));
+
     /// <param name="others">The number of objects that the call updates or destroys.</param>
     public JmapError? Check(int others = 0) => call.Arguments.CheckArguments()
-        ?? (Objects.Length + others > CoreFeature.MaxObjectsInSet
-            ? JmapError.TooManyObjects(CoreFeature.MaxObjectsInSet) : null);
+        ?? JmapError.CheckCount(Objects.Length + others, CoreFeature.MaxObjectsInSet);
 
     /// <param name="result">An error, or the properties that the client did not send, including "id".</param>
     public void Report(string creationId, MethodResult result)

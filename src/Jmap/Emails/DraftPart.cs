@@ -16,6 +16,8 @@ internal sealed class DraftPart(ContentType type)
     /// <summary>A text with a longer line is encoded (RFC 5322 §2.1.1).</summary>
     private const int LineLengthMax = 998;
 
+    private static readonly FormatOptions LongLines = new() { MaxLineLength = 900 };
+
     private string _encoding = "7bit";
 
     /// <summary>Whole fields by name, without Content-Type and Content-Transfer-Encoding.</summary>
@@ -29,6 +31,16 @@ internal sealed class DraftPart(ContentType type)
 
     /// <summary>Whether an HTML body may show this part by its Content-ID.</summary>
     public bool IsEmbedded { get; init; }
+
+    /// <summary>The client's object for this part, and the property of the Email that contains it.</summary>
+    public (string Property, JsonObject Json) Source { get; init; }
+
+    /// <summary>The parts with content, in the order of their numbers in the stored message.</summary>
+    public IEnumerable<DraftPart> Leaves => Children?.SelectMany(static child => child.Leaves) ?? [this];
+
+    /// <summary>MimeKit may fold a file name inside a surrogate pair, which destroys the character.</summary>
+    public static FormatOptions FormatFor(string? name) =>
+        name?.Any(char.IsSurrogate) == true ? LongLines : FormatOptions.Default;
 
     /// <summary>Returns a multipart if there are several parts.</summary>
     public static DraftPart? Combine(string subtype, params IEnumerable<DraftPart?> parts)
@@ -117,8 +129,9 @@ internal sealed class DraftPart(ContentType type)
     /// <summary>MimeKit ends lines with LF, so the result has both kinds of line ending.</summary>
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteLinesAsync(IReadOnlyDictionary<string, Blob> blobs)
     {
+        var typeField = type.ToString(FormatFor(type.Name), Encoding.UTF8, encode: true).TrimEnd();
         yield return Encoding.UTF8.GetBytes(
-            $"{string.Concat(Fields.Values)}{type.ToString(Encoding.UTF8, encode: true).TrimEnd()}\r\n"
+            $"{string.Concat(Fields.Values)}{typeField}\r\n"
             + (_encoding == "7bit" ? "\r\n" : $"Content-Transfer-Encoding: {_encoding}\r\n\r\n"));
         var content = Children is not null
             ? Children.ToAsyncEnumerable().SelectMany((child, index) => child.WriteLinesAsync(blobs)

@@ -36,6 +36,9 @@ internal sealed partial class DraftReader(JsonFields email)
             _values[id] = fields.RequiredText("value");
             RefuseIf(fields.Flag("isTruncated") == true, fields, "isTruncated", "must be false");
             RefuseIf(fields.Flag("isEncodingProblem") == true, fields, "isEncodingProblem", "must be false");
+
+            // Twake Mail puts the languages of its user here.
+            fields.Ignore(static name => HeaderProperty.Parse(name) is not null);
             Report(fields, "bodyValues");
         }
 
@@ -45,6 +48,8 @@ internal sealed partial class DraftReader(JsonFields email)
             RefuseIf(root is not null && email.Node(name) is not null, email, name, "cannot accompany bodyStructure");
         }
 
+        // Twake Mail sets this to ask for a read receipt. Only the receiving server may write the field.
+        email.Ignore(static name => name == "header:Return-Path:asText");
         root ??= ReadLists();
         root.Fields = new([.. ReadHeader(email, root), .. root.Fields], StringComparer.OrdinalIgnoreCase);
         return root;
@@ -63,7 +68,7 @@ internal sealed partial class DraftReader(JsonFields email)
     {
         var text = fields.Text(name) ?? "";
         var isValid = text.Length <= ParameterLengthMax
-            && (isToken ? Token().IsMatch(text) : !text.Any(char.IsControl));
+            && (isToken ? Token().IsMatch(text) : !text.AsSpan().ContainsAny('\r', '\n', '\0'));
         RefuseIf(!isValid, fields, name, "is too long, or has a character that is not allowed");
         return isValid && text.Length > 0 ? text : null;
     }
@@ -96,16 +101,20 @@ internal sealed partial class DraftReader(JsonFields email)
         var disposition = ReadParameter(fields, "disposition", isToken: true)
             ?? (!isAttachment || header.ContainsKey("Content-Disposition") ? null
                 : cid is not null && type.IsMimeType("image", "*") ? "inline" : "attachment");
+
+        // Mail programs decode encoded words in a file name, so a name that looks like one must be encoded.
+        name = name?.Contains("=?", StringComparison.Ordinal) == true ? HeaderWriter.Encode(name, false) : name;
         type.Name = name ?? type.Name;
         if (disposition is not null)
         {
-            var written = new ContentDisposition(disposition) { FileName = name }.ToString(Encoding.UTF8, encode: true);
+            var written = new ContentDisposition(disposition) { FileName = name }
+                .ToString(DraftPart.FormatFor(name), Encoding.UTF8, encode: true);
             Add("disposition", "Content-Disposition", written.Split(':', 2)[1].Trim().ReplaceLineEndings("\r\n"));
         }
 
         if (cid is not null)
         {
-            Add("cid", "Content-ID", HeaderWriter.Bracketed(cid is ['<', .. var bare, '>'] ? bare : cid));
+            Add("cid", "Content-ID", HeaderWriter.Bracket(cid));
         }
 
         if (fields.Texts("language") is [_, ..] tags)
@@ -162,6 +171,9 @@ internal sealed partial class DraftReader(JsonFields email)
         _parts++;
         var fields = new JsonFields(json);
         var (partId, blobId, header) = (fields.Text("partId"), fields.Text("blobId"), ReadHeader(fields, null));
+
+        // Clients forward an attachment as Email/get has described it, with its partId in the old message.
+        partId = property == "attachments" && blobId is not null && !_values.ContainsKey(partId ?? "") ? null : partId;
         var children = fields.Objects("subParts") is [_, ..] subParts ? ReadParts(subParts, property) : null;
         var type = ReadType(fields, header, requiredType
             ?? (children is not null ? "multipart/mixed"
@@ -193,6 +205,7 @@ internal sealed partial class DraftReader(JsonFields email)
         return new(type)
         {
             Fields = header, Children = children, Text = text, BlobId = blobId, IsEmbedded = isEmbedded,
+            Source = (property, json),
         };
     }
 

@@ -14,6 +14,22 @@ internal sealed class EmailComposer(BlobFinder finder, JmapSettings settings, IS
     public long MaxAttachmentsSize => listener.Rules is { } rules
         ? Math.Min(rules.MaxMessageSize * 7 / 10, settings.MaxUploadSize) : settings.MaxUploadSize;
 
+    /// <summary>Reports the ids that the attached blobs have in the new Email (RFC 8620 §6).</summary>
+    public static void AddBlobIds(JsonObject email, JsonObject created)
+    {
+        var parts = new DraftReader(new(email)).Read().Leaves.Index().Where(static one => one.Item.BlobId is not null);
+        foreach (var property in parts.GroupBy(static one => one.Item.Source.Property))
+        {
+            foreach (var (index, part) in property)
+            {
+                part.Source.Json.Remove("partId");
+                part.Source.Json["blobId"] = BlobIds.OfPart(created["blobId"].AsText()!, index + 1);
+            }
+
+            created[property.Key] = email[property.Key]!.DeepClone();
+        }
+    }
+
     /// <summary>Returns the message with CRLF line endings, or a SetError.</summary>
     /// <param name="email">The caller checks mailboxIds, keywords and receivedAt.</param>
     public async ValueTask<(Stream? Message, JmapError? Error)> ComposeAsync(JmapCall call, JsonObject email)

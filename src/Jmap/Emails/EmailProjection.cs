@@ -17,6 +17,15 @@ internal sealed class EmailProjection
 
     private const int PropertiesMax = 256;
 
+    /// <summary>A property of an Email can always list this many parts.</summary>
+    private const int UsualPartsMax = 50;
+
+    /// <summary>
+    /// The Emails of a call share this many further parts, which is enough for any single one. The rest is left out, so
+    /// that a few messages from a stranger cannot make a client's listing fail.
+    /// </summary>
+    private const int FurtherPartsMax = 5 * OutlineReader.PartsMax;
+
     /// <summary>The estimated memory of a property without its value.</summary>
     private const int PropertyOctets = 64;
 
@@ -33,6 +42,8 @@ internal sealed class EmailProjection
     private readonly long _valueOctetsMax;
     private readonly bool _needsPartHeaders;
     private long _octets;
+    private int _partsOfProperty;
+    private int _furtherParts;
 
     /// <summary>Reads the arguments that both methods have. The caller checks them.</summary>
     public EmailProjection(JmapCall call, string[] properties)
@@ -81,6 +92,7 @@ internal sealed class EmailProjection
         foreach (var (name, header) in _properties)
         {
             _octets += PropertyOctets + name.Length;
+            _partsOfProperty = 0;
             email[name] = header is not null || name == "headers" ? ReadHeader(content.Header!, header) : name switch
             {
                 "blobId" => blobId,
@@ -113,6 +125,8 @@ internal sealed class EmailProjection
             : MessageHead.HasField(header.Field) ? ContentNeeds.CachedFields : ContentNeeds.AllFields,
     };
 
+    private bool TryCountPart() => Fits && (++_partsOfProperty <= UsualPartsMax || ++_furtherParts <= FurtherPartsMax);
+
     private JsonNode? Count(JsonNode? value)
     {
         _octets += value.Weigh();
@@ -129,7 +143,7 @@ internal sealed class EmailProjection
         string blobId, EmailContent content, IEnumerable<OutlinePart> parts)
     {
         var list = new JsonArray();
-        foreach (var part in parts.TakeWhile(_ => Fits))
+        foreach (var part in parts.TakeWhile(_ => TryCountPart()))
         {
             list.Add((JsonNode)await BuildPartAsync(blobId, content, part));
         }
@@ -150,7 +164,7 @@ internal sealed class EmailProjection
             json[name] = header is not null || name == "headers" ? ReadHeader(fields!, header) : Count(name switch
             {
                 "partId" when isLeaf => IdOf(part),
-                "blobId" when isLeaf => BlobIds.OfPart(blobId, part),
+                "blobId" when isLeaf => BlobIds.OfPart(blobId, part.Number),
                 "size" => part.Size,
                 "name" => OrNull(part.Name),
                 "type" => part.Type,
@@ -178,7 +192,7 @@ internal sealed class EmailProjection
         var values = new JsonObject();
         var wanted = _values.All ? BodyParts.Leaves(content.Outline!.Root)
             : (_values.Text ? parts!.Text : []).UnionBy(_values.Html ? parts!.Html : [], static part => part.Number);
-        foreach (var part in wanted.Where(BodyValue.IsText).TakeWhile(_ => Fits))
+        foreach (var part in wanted.Where(BodyValue.IsText).TakeWhile(_ => TryCountPart()))
         {
             // The text is in memory twice: as a string, and in the response.
             var value = await BodyValue.ReadAsync(content, part, _valueOctetsMax);

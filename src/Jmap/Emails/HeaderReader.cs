@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Jmap.Core;
 using MailCluster.Messages;
-using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
 using MimeKit.Utils;
@@ -23,10 +22,9 @@ internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? 
 
     private Func<string?> FindHint => field ??= CharsetHints.OfHeader(header, charset);
 
-    /// <summary>Composes the letters that searches compose. Without ICU, .NET does not normalize.</summary>
-    public static string Compose(string text) => ReferenceEquals(ComposedText.Of(text), text) ? text
-        : MarkedLetter().Replace(text, static letter => char.IsLower(letter.ValueSpan[0])
-            ? ComposedText.Of(letter.Value).ToLowerInvariant() : ComposedText.Of(letter.Value));
+    /// <summary>Returns Normalization Form C, which changes no character before the combining marks.</summary>
+    public static string Compose(string text) => text.AsSpan().ContainsAnyExceptInRange('\0', '\u02FF')
+        ? CompatibilityComposition.NormalizeCanonically(text) : text;
 
     public static bool IsKnownCharset(string label) => label.ToUpperInvariant() is "US-ASCII" or "ASCII"
         || MailCharset.Find(label) is not null || MailCharset.DecodeByTable([], label) is not null;
@@ -88,21 +86,24 @@ internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? 
             .Append(MailText.Decode(FieldText.Bytes(raw[end..next]), null, FindHint));
     }
 
-    private static IEnumerable<WrittenAddress> Split(ReadOnlySpan<byte> value) =>
-        AddressField.Parse(FieldText.Unfold(value)).Take(ItemsMax);
+    /// <summary>A quoted string has no encoded words (RFC 2047 §5). A NUL, dropped later, keeps them as text.</summary>
+    private static IEnumerable<WrittenAddress> Split(ReadOnlySpan<byte> value) => AddressField.Parse(
+        EnclosedText().Replace(FieldText.Unfold(value), static text => text.ValueSpan is ['"', .., '"']
+            ? text.Value.Replace("=?", "=\0?", StringComparison.Ordinal) : text.Value)).Take(ItemsMax);
 
     private static JsonArray? ReadBracketed(string text) => CommentOrBracketed().Matches(text)
         .Select(static match => string.Concat(match.Groups[1].Value.Split(' ', '\t', '\r', '\n', '\0')))
         .Where(static item => item.Length > 0).Take(ItemsMax).ToJson() is { Count: > 0 } items ? items : null;
+
+    /// <summary>Matches a quoted string, or a comment or encoded word, in which a quote has no meaning.</summary>
+    [GeneratedRegex(@"""(?>[^""\\]+|\\.)*""?|\([^()]*\)|=\?[^? ]*\?.\?[^? ]*\?=")]
+    private static partial Regex EnclosedText();
 
     [GeneratedRegex(@"\([^()]*\)|<([^<>]*)>")]
     private static partial Regex CommentOrBracketed();
 
     [GeneratedRegex(@"(?<![^ \t])=\?([^? \t*]{1,64})(?:\*[^? \t]{0,40})?\?[bBqQ]\?[^? \t]*\?=(?![^ \t])")]
     private static partial Regex EncodedWord();
-
-    [GeneratedRegex(@"\p{L}[\p{Mn}\u1161-\u11C2]+")]
-    private static partial Regex MarkedLetter();
 
     private JsonNode? Read(HeaderForm form, ReadOnlySpan<byte> value) => form switch
     {
@@ -142,7 +143,7 @@ internal sealed partial class HeaderReader(ReadOnlyMemory<byte> header, string? 
 
     private JsonObject ToJson(WrittenAddress address)
     {
-        var local = address.Mailbox ?? "";
+        var local = address.Mailbox?.Replace("\0", "", StringComparison.Ordinal) ?? "";
         var email = address.Host is "" ? local
             : $"{(local.AsSpan().ContainsAny(Specials) ? MimeUtils.Quote(local) : local)}@{address.Host}";
         return new()

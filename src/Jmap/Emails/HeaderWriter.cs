@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using MailCluster.Jmap.Core;
+using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using MimeKit.Utils;
 
@@ -33,7 +34,9 @@ internal static partial class HeaderWriter
             HeaderForm.GroupedAddresses => Join(value, ", ", Group),
             HeaderForm.MessageIds => Join(value, " ", Bracketed),
             HeaderForm.URLs => Join(value, ", ", Bracketed),
-            _ => value.AsDate() is { } date ? DateUtils.FormatDate(date) : null,
+
+            // MimeKit writes the offset -03:30 as "-03-30".
+            _ => value.AsDate() is { } date ? TraceHeaders.DateText(date) : null,
         };
         var field = form == HeaderForm.Raw ? $"{name}:{text}" : Fold(name, text ?? "");
         return text is null || BrokenLine().IsMatch(field)
@@ -41,9 +44,35 @@ internal static partial class HeaderWriter
                 ? null : field + "\r\n";
     }
 
-    /// <summary>Accepts a message id or a URL, without angle brackets.</summary>
-    public static string? Bracketed(JsonNode? item) =>
-        item.AsText() is { Length: > 0 } text && !text.Any(static c => c is <= ' ' or '<' or '>') ? $"<{text}>" : null;
+    /// <summary>Accepts an id or a URL. Some clients add the angle brackets themselves.</summary>
+    public static string? Bracket(string text) =>
+        (text is ['<', .. var inner, '>'] ? inner : text) is { Length: > 0 } bare
+        && !bare.Any(static c => c is < ' ' or '<' or '>') ? $"<{bare}>" : null;
+
+    /// <summary>Returns ASCII that a reader decodes to the text. Control characters become spaces.</summary>
+    public static string Encode(string text, bool isPhrase)
+    {
+        text = Controls().Replace(text, " ");
+        if (Ascii.IsValid(text) && !text.Contains("=?", StringComparison.Ordinal) && !LongWord().IsMatch(text))
+        {
+            return isPhrase && !Atoms().IsMatch(text) ? MimeUtils.Quote(text) : text;
+        }
+
+        // MimeKit's encoder writes words that are too long, or that touch a quoted string.
+        var (words, bytes) = (new List<string>(), new byte[OctetsPerWord]);
+        var id = isPhrase ? "" : ListId().Match(text).Value;
+        for (var rest = text.AsSpan(..^id.Length); !rest.IsEmpty;)
+        {
+            _ = Utf8.FromUtf16(rest, bytes, out var read, out var written);
+            words.Add($"=?utf-8?b?{Convert.ToBase64String(bytes, 0, written)}?=");
+            rest = rest[read..];
+        }
+
+        return string.Join(' ', words) + id;
+    }
+
+    private static string? Bracketed(JsonNode? item) =>
+        item.AsText() is { } text && !text.Contains(' ') ? Bracket(text) : null;
 
     private static string? Join(JsonNode? list, string separator, Func<JsonNode?, string?> write) =>
         (list as JsonArray)?.Select(write).ToList() is { } items && !items.Contains(null)
@@ -79,29 +108,10 @@ internal static partial class HeaderWriter
             email = email[..domain] + DomainName.ToAscii(email[domain..]);
         }
 
+        // An unfinished address must not become two, or swallow the next one.
+        email = SingleAddress().IsMatch(email) ? email : MimeUtils.Quote(email);
         return name is { Length: > 0 } ? $"{Encode(name, isPhrase: true)} <{email}>"
             : PlainAddress().IsMatch(email) ? email : $"<{email}>";
-    }
-
-    private static string Encode(string text, bool isPhrase)
-    {
-        text = Controls().Replace(text, " ");
-        if (Ascii.IsValid(text) && !text.Contains("=?", StringComparison.Ordinal) && !LongWord().IsMatch(text))
-        {
-            return isPhrase && !Atoms().IsMatch(text) ? MimeUtils.Quote(text) : text;
-        }
-
-        // MimeKit's encoder writes words that are too long, or that touch a quoted string.
-        var (words, bytes) = (new List<string>(), new byte[OctetsPerWord]);
-        var id = isPhrase ? "" : ListId().Match(text).Value;
-        for (var rest = text.AsSpan(..^id.Length); !rest.IsEmpty;)
-        {
-            _ = Utf8.FromUtf16(rest, bytes, out var read, out var written);
-            words.Add($"=?utf-8?b?{Convert.ToBase64String(bytes, 0, written)}?=");
-            rest = rest[read..];
-        }
-
-        return string.Join(' ', words) + id;
     }
 
     private static string Fold(string name, string value)
@@ -142,4 +152,7 @@ internal static partial class HeaderWriter
 
     [GeneratedRegex(@"^[\w.+=-]+@[\w.-]+\z")]
     private static partial Regex PlainAddress();
+
+    [GeneratedRegex(@"^(""(?>[^""\\]|\\.)*""|[^ ""(),:;@\[\]\\]*)(@([^ ""(),:;@\[\]\\]*|\[[\w.:]+\]))?\z")]
+    private static partial Regex SingleAddress();
 }

@@ -43,8 +43,7 @@ internal sealed class SnippetFeature(EmailContents contents) : JmapFeature
         var ids = Array.ConvertAll(call.Arguments.Require("emailIds").Texts("emailIds") ?? [], call.Request.Resolve);
         var terms = new QueryTerms(call);
         _ = EmailFilter.Read(call, terms);
-        if ((terms.Check() ?? (ids.Length > CoreFeature.MaxObjectsInGet
-            ? JmapError.TooManyObjects(CoreFeature.MaxObjectsInGet) : null)) is { } error)
+        if ((terms.Check() ?? JmapError.CheckCount(ids.Length, CoreFeature.MaxObjectsInGet)) is { } error)
         {
             return error;
         }

@@ -69,8 +69,7 @@ internal sealed class PushFeature(
     {
         var all = await subscriptions.ListAsync(user.Account);
         await subscriptions.PruneAsync(all);
-        return all.Where(one => user.Delegation is null
-            && (one.Login.AppPassword, one.Login.Subject) == (user.AppPassword, user.ProviderSubject))
+        return all.Where(one => (one.Login.AppPassword, one.Login.Subject) == (user.AppPassword, user.ProviderSubject))
             .ToDictionary(IdOf);
     }
 
@@ -148,7 +147,6 @@ internal sealed class PushFeature(
 
         var error = fields.CheckProperties()
             ?? (trial.IsOn ? JmapError.Forbidden("A trial restore sends no push messages.")
-            : user.Delegation is not null ? JmapError.Forbidden("Log in to your own account to subscribe.")
             : !TryCount(user.Account) ? new("rateLimit", $"A user can subscribe {CreationsPerHour} times in an hour.")
             : await subscriptions.Store.AddAsync(made.ToRow()) ? null
             : new("overQuota", $"A user can have {PushStore.PerUserMax} push subscriptions."));

@@ -24,6 +24,7 @@ public sealed class JmapRequestTests(JmapNode node)
     [InlineData("{\"methodCalls\": []}", "notRequest")]
     [InlineData("{\"using\": [], \"methodCalls\": [[\"Core/echo\", [], \"c\"]]}", "notRequest")]
     [InlineData("{\"using\": [], \"methodCalls\": [], \"createdIds\": {\"a\": 1}}", "notRequest")]
+    [InlineData("{\"using\": [], \"methodCalls\": [], \"createdIds\": {\"a\": \"no id\"}}", "notRequest")]
     [InlineData("{\"using\": [\"urn:other\"], \"methodCalls\": []}", "unknownCapability")]
     public async Task Malformed_request_gets_its_problem_type(string body, string type)
     {
@@ -65,7 +66,8 @@ public sealed class JmapRequestTests(JmapNode node)
             await open[^1].GetStream().WriteAsync(
                 Encoding.ASCII.GetBytes(
                     "POST /jmap/api HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 900000\r\n"
-                    + $"Authorization: {user.Http.DefaultRequestHeaders.Authorization}\r\nExpect: 100-continue\r\n\r\n"),
+                    + $"Authorization: {user.Http.DefaultRequestHeaders.Authorization}\r\n"
+                    + "Expect: 100-continue\r\n\r\n"),
                 Cancelled);
             await open[^1].GetStream().ReadExactlyAsync(new byte["HTTP/1.1 100".Length], Cancelled);
 
@@ -117,7 +119,8 @@ public sealed class JmapRequestTests(JmapNode node)
     {
         using var user = await node.NewUserAsync();
         using var response = await user.PostAsync("\uFEFF" + $$"""
-            { {{Using}}, "createdIds": { "k": "F1" }, "methodCalls": [["Mailbox/get", {}, "a"], ["Core/echo", {}, "b"]] }
+            { {{Using}}, "createdIds": { "k": "F1" },
+              "methodCalls": [["Mailbox/get", {}, "a"], ["Core/echo", {}, "b"]] }
             """);
         var json = await ReadAsync(response);
 

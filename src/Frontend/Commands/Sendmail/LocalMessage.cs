@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Admin.Commands;
+using MailCluster.Shared.Smtp;
 using MimeKit;
 using MimeKit.Utils;
 
@@ -121,7 +122,7 @@ internal sealed record LocalMessage(string Sender, IReadOnlyList<string> Recipie
         header.RemoveAll(static field => field.Id is HeaderId.Bcc or HeaderId.ResentBcc or HeaderId.ReturnPath);
         (HeaderId Id, string Value)[] required =
         [
-            (HeaderId.From, author.ToString(encode: false)), (HeaderId.Date, DateUtils.FormatDate(now)),
+            (HeaderId.From, author.ToString(encode: false)), (HeaderId.Date, TraceHeaders.DateText(now)),
             (HeaderId.MessageId, $"<{MimeUtils.GenerateMessageId(settings.Domain)}>"),
         ];
         header.AddRange([.. required.Where(one => !header.Exists(field => field.Id == one.Id))

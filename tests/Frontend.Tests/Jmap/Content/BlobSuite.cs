@@ -94,7 +94,7 @@ public abstract class BlobSuite(BlobNode node)
         var blob = await ann.UploadAsync(Bytes(Base64("a/b", Noise(200_000))));
         var url = $"/jmap/download/{ann.AccountId}/{blob}-1/..%2F%C3%A4%22%0D%0A.svg?type=";
 
-        using var page = await ann.Http.GetAsync(url + "image/svg+xml", Token);
+        using var page = await ann.Http.GetAsync(url + "image/svg+xml;charset=utf-8", Token);
         ann.Http.DefaultRequestHeaders.Range = new(100_000, 150_000);
         using var part = await ann.Http.GetAsync(url + "a/b%0D%0AX:%20y", Token);
         ann.Http.DefaultRequestHeaders.Add("Sec-Fetch-Dest", "script");
@@ -104,6 +104,7 @@ public abstract class BlobSuite(BlobNode node)
         Assert.Equal(("attachment", ".._ä\"__.svg"), (disposition.DispositionType, disposition.FileNameStar));
         Assert.Matches("^sandbox;", page.Headers.GetValues("Content-Security-Policy").Single());
         Assert.Equal(["nosniff"], page.Headers.GetValues("X-Content-Type-Options"));
+        Assert.Contains("Sec-Fetch-Dest", page.Headers.Vary);
         Assert.Equal(
             ["image/svg+xml", "application/octet-stream", "application/octet-stream"],
             new[] { page, part, script }.Select(one => one.Content.Headers.ContentType!.MediaType));
@@ -168,6 +169,37 @@ public abstract class BlobSuite(BlobNode node)
         Assert.Equal("001111", await SweepAsync(blobs, hoursLater: 0));
         Assert.Equal("000000", await SweepAsync(blobs, hoursLater: 2));
         Assert.Empty(await node.SqlAsync("SELECT '' FROM upload"));
+    }
+
+    [Fact]
+    public async Task An_imported_Email_and_its_upload_do_not_depend_on_each_other()
+    {
+        using var ann = await node.ConnectAsync($"ann@{await node.AddTenantAsync()}");
+        var message = Bytes(Base64("a/b", Noise(200_000)) + "\n");
+        var upload = await ann.UploadAsync(message);
+        var email = Json($"{{'blobId':'{upload}','mailboxIds':{{'{await ann.FolderAsync("inbox")}':true}}}}");
+        var created = (await ann.CallAsync("Email/import", new { emails = new { a = email, b = email } }))["created"]!;
+        await ann.CallAsync("Email/set", new { destroy = new[] { created["a"]!["id"] } });
+
+        Assert.Equal("1", await SweepAsync([upload], hoursLater: 5));
+        await SweepAsync([upload], hoursLater: 2);
+
+        Assert.Null(await ann.ReadBlobAsync(upload));
+        Assert.NotEqual(upload[1..], ((string)created["b"]!["blobId"]!)[1..]);
+        Assert.Equal(message, await ann.ReadBlobAsync(created["b"]!["blobId"]));
+    }
+
+    [Fact]
+    public async Task The_calls_of_a_request_together_copy_no_more_than_is_kept()
+    {
+        using var ann = await node.ConnectAsync($"ann@{await node.AddTenantAsync()}");
+        string[] blobIds = ["B" + (await ann.StoreAsync(Base64("a/b", new byte[280_000])))[1..]];
+
+        var responses = await ann.SendAsync(
+            [.. Enumerable.Repeat(("Blob/copy", (object)new { fromAccountId = ann.AccountId, blobIds }), 5)]);
+
+        Assert.NotNull(await ann.ReadBlobAsync(responses[0]![1]!["copied"]![blobIds[0]]));
+        Same("'overQuota'", responses[4]![1]!["notCopied"]![blobIds[0]]!["type"]);
     }
 
     /// <summary>Returns a digit for each upload: 1 if its body still exists.</summary>

@@ -84,6 +84,27 @@ public sealed class ComposerTests(JmapNode node)
             + (part is MimeKit.Multipart parts ? $"({string.Join(' ', parts.Select(Shape))})" : "");
     }
 
+    [Theory]
+    [InlineData("'name':'😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀😀','cid':'logo (1).png'")]
+    [InlineData("'name':'=?utf-8?q?a.exe?=','cid':null")]
+    [InlineData(@"'name':'a\tb','cid':null")]
+    public async Task An_attachment_keeps_its_names_when_it_is_forwarded_as_Twake_Mail_does(string names)
+    {
+        using var ann = await node.NewUserAsync();
+        var first = await CreateAsync(ann, $"'attachments':[{{'blobId':'{await ann.UploadAsync([7])}',{names}}}]");
+        var described = (await ann.GetEmailAsync((string)first["id"]!))["attachments"]!;
+
+        var created = await CreateAsync(ann, $$"""
+            'attachments':{{described.ToJsonString()}},'htmlBody':[{'partId':'t'}],'header:Return-Path:asText':'a@x',
+            'bodyValues':{'t':{'value':'a','header:Accept-Language:asText':'en'} }
+            """);
+        await ann.CallAsync("Email/set", new { destroy = new[] { first["id"] } });
+
+        var email = await ann.GetEmailAsync((string)created["id"]!, "'bodyProperties':['name','cid']");
+        Same($"[{{{names}}}]", email["attachments"]);
+        Assert.Equal([7], await ann.ReadBlobAsync(created["attachments"]![0]!["blobId"]));
+    }
+
     [Fact]
     public async Task Each_rule_of_the_RFC_refuses_its_property()
     {

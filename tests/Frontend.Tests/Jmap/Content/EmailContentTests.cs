@@ -149,6 +149,18 @@ public sealed class EmailContentTests(JmapNode node)
     }
 
     [Fact]
+    public async Task Messages_with_many_parts_do_not_break_a_listing()
+    {
+        using var ann = await node.NewUserAsync();
+        var ids = await Task.WhenAll(((int[])[2000, 2000, 2000, 2000, 40])
+            .Select(parts => ann.StoreAsync(Multipart("mixed", Enumerable.Repeat("\na", parts)))));
+
+        var list = (await ann.CallAsync("Email/get", new { ids }))["list"]!.AsArray();
+
+        Assert.Equal([1999, 1999, 1999, 50, 40], list.Select(one => one!["textBody"]!.AsArray().Count));
+    }
+
+    [Fact]
     public async Task Snippets_mark_the_wanted_words_and_escape_all_else()
     {
         using var ann = await node.NewUserAsync();

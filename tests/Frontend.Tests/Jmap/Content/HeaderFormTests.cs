@@ -20,10 +20,12 @@ public sealed class HeaderFormTests
     [InlineData(":asText", "a =?utf-8?q?=C3?=\n =?utf-8?q?=A4=00=07?= b =?latin1?q?=F6?=", "'a ä b ö'")]
     [InlineData(":asText", "a=?utf-8?q?b?= =?nope?q?c?=", "'a=?utf-8?q?b?= =?nope?q?c?='")]
     [InlineData(":asText", "=?utf-8?q?e=CC=81E=CC=81?=", @"'\u00E9\u00C9'")]
+    [InlineData(":asText", "=?utf-8?q?=E2=84=AB=C2=B2?=", @"'\u00C5\u00B2'")]
     [InlineData(":asText", "\u00C4\u00C1\nContent-Type: text/plain; charset=koi8-r", "'да'")]
     [InlineData(":asAddresses", "a@x (Ann), bob", "[{'name':'Ann','email':'a@x'},{'name':null,'email':'bob'}]")]
     [InlineData(":asAddresses", "\"a b\"@x, None:;", @"[{'name':null,'email':'\'a b\'@x'}]")]
     [InlineData(":asAddresses", "", "[]")]
+    [InlineData(":asAddresses", "\"=?utf-8?q?a?=\" <\"=?\"@x>", "[{'name':'=?utf-8?q?a?=','email':'=?@x'}]")]
     [InlineData(":asGroupedAddresses", Friends, "[{'name':null,'addresses':[{'name':'James Smythe','email':'j@x'}]},"
         + "{'name':'Friends','addresses':[{'name':null,'email':'jane@x'},{'name':'John Smîth','email':'john@x'}]}]")]
     [InlineData(":asMessageIds", "<a@x> (not <c@x>)\n <b@x>", "['a@x','b@x']")]
@@ -70,6 +72,10 @@ public sealed class HeaderFormTests
     [InlineData("Text", "'ä <list.x.test>'", "=?utf-8?b?w6Q=?= <list.x.test>")]
     [InlineData("Text", @"'a\r\nBcc: b'", "a Bcc: b")]
     [InlineData("Addresses", "[{'name':'A, B','email':'a@bücher.test'}]", "\"A, B\" <a@xn--bcher-kva.test>")]
+    [InlineData("Addresses", "[{'email':'a@x, b@x'},{'email':'c(@x'}]", "<\"a@x, b@x\">, <\"c(@x\">")]
+    [InlineData("Addresses", @"[{'email':'\'a,b\'@[IPv6:::1]'}]", "<\"a,b\"@[IPv6:::1]>")]
+    [InlineData("MessageIds", "['<a@x>','b@x']", "<a@x> <b@x>")]
+    [InlineData("Date", "'2020-01-15T00:00:00-03:30'", "Wed, 15 Jan 2020 00:00:00 -0330")]
     public void A_value_is_written_in_ASCII(string form, string json, string expected) =>
         Assert.Equal($"X: {expected}\r\n", HeaderWriter.Write("X", Enum.Parse<HeaderForm>(form), Json(json)));
 
