@@ -18,6 +18,9 @@ internal readonly record struct ChangePage(bool OfThreads, long Since, long Afte
 internal sealed record EmailRange(FolderId? Folder = null, long From = long.MinValue, long Before = long.MaxValue)
 {
     public bool HasTimes => (From, Before) != (long.MinValue, long.MaxValue);
+
+    public bool Contains(EmailRow row) =>
+        row.Folder == (Folder ?? row.Folder) && row.Message.InternalDate >= From && row.Message.InternalDate < Before;
 }
 
 /// <summary>Selects the rows that are not gone, by arrival and then by body.</summary>
@@ -47,6 +50,9 @@ internal interface IEmailIndexStore
 
     /// <summary>Returns the current messages of indexed bodies or of threads, except those with \Deleted.</summary>
     ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(MailboxId owner, long[] ids, bool areThreads);
+
+    /// <summary>Lists the messages that may have a lowercase keyword. For $seen, it lists those without it.</summary>
+    ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit);
 
     /// <param name="folders">Only the rows in these folders count. Null for all.</param>
     ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page);

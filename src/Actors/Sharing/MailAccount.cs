@@ -15,6 +15,8 @@ internal sealed class MailAccount
     /// <summary>Emails are remembered for the later calls of the request, up to this number.</summary>
     private const int FoundMax = 4096;
 
+    private const int MarkedMax = 1024;
+
     private readonly IEmailIndexStore _store;
     private readonly AccountHead _head;
     private readonly Dictionary<FolderId, AccountFolder> _folders;
@@ -142,6 +144,24 @@ internal sealed class MailAccount
         .. await ListAsync(new(), isAscending: false, limit).SelectMany(static page => page.AsEnumerable())
             .Select(static row => row.Body).Take(limit).ToListAsync(),
     ];
+
+    /// <summary>
+    /// Returns the Emails with a keyword, or for $seen those without it, newest first. Returns null if they are many.
+    /// </summary>
+    public async ValueTask<List<StoredEmail>?> FindMarkedAsync(EmailRange range, string keyword)
+    {
+        var bodies = EmailKeywords.IsValid(keyword) ? await _store.ListMarkedAsync(Owner, keyword, MarkedMax) : [];
+        return bodies.Length == MarkedMax ? null :
+        [
+            .. (await FindEmailsAsync(bodies)).Values
+                .Where(email => email.Keywords.Contains(keyword) != (keyword == "$seen") && email.Rows.Any(IsListed))
+                .OrderByDescending(static email => (email.Message.InternalDate, email.Id.Value)),
+        ];
+
+        // Mail that has come after this account's state is left out.
+        bool IsListed(EmailRow row) =>
+            range.Contains(row) && row.Message.Uid.Value < _folders[row.Folder].Row.UidNext.Value;
+    }
 
     /// <summary>Lists one row of each Email by arrival, in pages that grow.</summary>
     public async IAsyncEnumerable<List<IndexedRow>> ListAsync(EmailRange range, bool isAscending, int firstPage)

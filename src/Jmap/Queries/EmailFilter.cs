@@ -38,6 +38,13 @@ internal sealed record EmailFilter(
         "text", "body", "header", .. Fields,
     ];
 
+    /// <summary>All matches are among what <see cref="MailAccount.FindMarkedAsync"/> finds for this keyword.</summary>
+    public string? Mark
+    {
+        get => field ?? Parts?.Select(static part => part.Mark).OfType<string>().MinBy(static mark => mark == "$seen");
+        private init;
+    }
+
     /// <summary>Is set for a condition that the index can test.</summary>
     private EmailRange? Range { get; init; }
 
@@ -62,8 +69,8 @@ internal sealed record EmailFilter(
         var name = keyword.ToLowerInvariant();
         return test switch
         {
-            "hasKeyword" => Where(EmailFacts.Keywords, Has),
-            "notKeyword" => Where(EmailFacts.Keywords, email => !Has(email)),
+            "hasKeyword" => Where(EmailFacts.Keywords, Has) with { Mark = name == "$seen" ? null : name },
+            "notKeyword" => Where(EmailFacts.Keywords, one => !Has(one)) with { Mark = name == "$seen" ? name : null },
             "allInThreadHaveKeyword" => WhereThread(thread => thread.All(Has)),
             "someInThreadHaveKeyword" => WhereThread(thread => thread.Any(Has)),
             _ => WhereThread(thread => !thread.Any(Has)),
@@ -89,7 +96,7 @@ internal sealed record EmailFilter(
             null, Milliseconds("after") ?? long.MinValue, Milliseconds("before") ?? long.MaxValue);
         if (times.HasTimes)
         {
-            yield return Where(EmailFacts.SizeOrDate, IsInTime) with { Range = times };
+            yield return Where(EmailFacts.SizeOrDate, one => times.Contains(one.Rows[0])) with { Range = times };
         }
 
         var (min, max) = (fields.Number("minSize"), fields.Number("maxSize"));
@@ -120,9 +127,6 @@ internal sealed record EmailFilter(
 
         long? Milliseconds(string name) => fields.UtcDate(name) is { } time
             ? time.ToUnixTimeMilliseconds() + Math.Sign(time.Ticks % TimeSpan.TicksPerMillisecond) : null;
-
-        bool IsInTime(StoredEmail email) =>
-            email.Message.InternalDate >= times.From && email.Message.InternalDate < times.Before;
     }
 
     private static List<SearchKey> ReadTexts(JsonFields fields)

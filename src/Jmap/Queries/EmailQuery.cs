@@ -58,19 +58,42 @@ internal sealed class EmailQuery
     /// <param name="expected">About how many results the caller needs.</param>
     public IAsyncEnumerable<Hit> RunAsync(EmailScan scan, long expected)
     {
-        var isWhole = !Sort.IsByArrival || Uses(EmailFacts.Body);
-        var rows = isWhole ? int.MaxValue : Math.Clamp(Collapses ? 4 * expected : expected, 32, int.MaxValue);
+        var rows = Math.Clamp(Collapses ? 4 * expected : expected, 32, int.MaxValue);
         var hits = ListAsync(scan, (int)rows).SelectMany(static page => page);
         return Collapses ? hits.DistinctBy(static hit => hit.Thread) : hits;
     }
 
+    /// <summary>Usually few Emails are unread, tagged or pinned, and the database finds them faster.</summary>
     private async IAsyncEnumerable<IEnumerable<Hit>> ListAsync(EmailScan scan, int firstPage)
     {
+        HashSet<BodyId>? pinned = null;
+        if ((_filter.Mark ?? Sort.PinnedBy) is { } mark && await scan.Account.FindMarkedAsync(_range, mark) is { } few)
+        {
+            pinned = [.. few.Select(static email => email.Id)];
+            few = await _filter.SelectAsync(scan, few);
+            var sorted = Sort.IsOldestFirst ? Enumerable.Reverse(few)
+                : Sort.IsByArrival || few.Count < 2 ? few : await Sort.SortAsync(scan, few);
+            yield return sorted.Select(Hit.Of);
+            if (_filter.Mark is not null)
+            {
+                yield break;
+            }
+        }
+
+        await foreach (var page in ScanAsync(scan, firstPage, isByArrival: Sort.IsByArrival || pinned is not null))
+        {
+            yield return pinned is null ? page : page.Where(hit => !pinned.Contains(hit.Id));
+        }
+    }
+
+    private async IAsyncEnumerable<IEnumerable<Hit>> ScanAsync(EmailScan scan, int firstPage, bool isByArrival)
+    {
+        firstPage = isByArrival && !Uses(EmailFacts.Body) ? firstPage : int.MaxValue;
         List<StoredEmail> untested = [], unsorted = [];
         await foreach (var page in scan.Account.ListAsync(_range, Sort.IsOldestFirst, firstPage))
         {
             await scan.TakeTurnAsync();
-            if (IsListing)
+            if (isByArrival && _filter.Needs == EmailFacts.None)
             {
                 yield return page.Select(Hit.Of);
                 continue;
@@ -94,8 +117,8 @@ internal sealed class EmailQuery
         {
             var matching = await _filter.SelectAsync(scan, untested);
             untested = [];
-            unsorted.AddRange(Sort.IsByArrival ? [] : matching);
-            return Sort.IsByArrival ? matching.Select(Hit.Of) : [];
+            unsorted.AddRange(isByArrival ? [] : matching);
+            return isByArrival ? matching.Select(Hit.Of) : [];
         }
     }
 }

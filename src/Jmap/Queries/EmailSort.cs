@@ -37,6 +37,11 @@ internal sealed class EmailSort
 
     public bool IsOldestFirst => _keys is [{ By: { Property: "receivedAt", IsAscending: true } }];
 
+    /// <summary>The keyword, if the order is newest first except that Emails with one keyword come on top.</summary>
+    public string? PinnedBy =>
+        _keys is [{ By.IsAscending: false } first, .. [] or [{ By: { Property: "receivedAt", IsAscending: false } }]]
+            ? first.Test?.Mark : null;
+
     public EmailFacts Needs => _keys.Aggregate(EmailFacts.None, static (all, key) => all | (key.Test?.Needs ?? 0));
 
     public async ValueTask<IEnumerable<StoredEmail>> SortAsync(EmailScan scan, List<StoredEmail> emails)

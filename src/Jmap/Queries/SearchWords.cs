@@ -7,8 +7,10 @@ internal static partial class SearchWords
 {
     public const int LengthMax = 2000;
 
+    /// <summary>Some versions of Bulwark add "*" to each word. It is dropped, as prefixes match anyway.</summary>
     public static IEnumerable<string> Split(string text) => PhraseOrWord().Matches(text)
-        .Select(static match => match.Groups[1].Success ? Escape().Replace(match.Groups[1].Value, "$1") : match.Value)
+        .Select(static match => match.Groups[1].Success ? Escape().Replace(match.Groups[1].Value, "$1")
+            : match.Value is [_, .., '*'] ? match.Value[..^1] : match.Value)
         .Where(static word => word.Length > 0).Distinct();
 
     [GeneratedRegex(@"""(?<1>(?>\\.|[^""\\])*)""|'(?<1>(?>\\.|[^'\\])*)'|\S+")]

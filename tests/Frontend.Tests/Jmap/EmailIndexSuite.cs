@@ -49,6 +49,7 @@ public abstract class EmailIndexSuite(IndexNode node)
         "{'filter':{'inMailbox':'F1','notKeyword':'$seen'},'sort':[{'property':'receivedAt'}]}",
         "{'filter':{'inMailboxOtherThan':['F1']},'sort':[{'property':'subject'}],'calculateTotal':true}",
         "{'filter':{'inMailbox':'F1'},'sort':[{'property':'someInThreadHaveKeyword','keyword':'work'}]}",
+        "{'collapseThreads':true,'sort':[{'property':'hasKeyword','keyword':'work','isAscending':false}]}",
     ];
 
     protected IndexNode Node => node;
@@ -110,6 +111,7 @@ public abstract class EmailIndexSuite(IndexNode node)
             await Task.WhenAll(box.CountAsync("inbox"), box.CountAsync("inbox")),
             counts => Assert.Equal("1100 1100 87 87", counts));
         var (threads, sinceState) = (await ListThreadsAsync(box), await StateAsync(box.Ann, box, "Thread"));
+        Assert.Equal(1100, (await box.QueryAsync(new { filter = new { notKeyword = "$seen" } })).Length);
         await box.ImapAsync("STORE 2:* +FLAGS.SILENT (\\Seen)");
         Assert.Equal("1100 1 87 1", await box.CountAsync("inbox"));
         await box.ImapAsync("CREATE Work", "COPY 1:* Work", "MOVE 1:* Archive");
@@ -154,6 +156,25 @@ public abstract class EmailIndexSuite(IndexNode node)
                 store, new(box.Number), (await store.ReadAsync(new(box.Number), new(box.Number)))!,
                 new(new(box.Number), box.Ann.Address, AccessRights.None, ""),
                 new Dictionary<SharedPart, AccessRights> { [SharedPart.Folder("Archive")] = AccessRights.Reader });
+        }
+    }
+
+    [Fact]
+    public async Task Any_keyword_of_a_readable_copy_filters_and_pins_an_email()
+    {
+        using var box = await AddAsync(node);
+        var (marked, newer) = (await box.AppendAsync(Reply(1)), await box.AppendAsync(Reply(2), day: 2));
+        await box.ImapAsync($"SETACL INBOX {box.Bob.Address} lr", "COPY 1 Archive", "SELECT Archive");
+        await box.ImapAsync([.. Enumerable.Range(0, 7).Select(tens =>
+            $"STORE 1 +FLAGS (\\Flagged {string.Join(' ', Enumerable.Range(10 * tens, 10).Select(n => $"K{n}"))})")]);
+        foreach (var keyword in (string[])["$flagged", "k0", "k62", "k69", "unknown", "\0"])
+        {
+            object[] sort = [new { property = "hasKeyword", keyword, isAscending = false }];
+            var (filter, has) = (new { inMailbox = "F1", hasKeyword = keyword }, keyword[0] is '$' or 'k');
+            Assert.Equal(has ? [marked] : [], await box.QueryAsync(new { filter }));
+            Assert.Equal(has ? [marked, newer] : [newer, marked], await box.QueryAsync(new { sort }));
+            var shared = await box.Bob.CallAsync("Email/query", new { accountId = box.Account, sort });
+            Assert.Equal([newer, marked], Texts(shared["ids"]));
         }
     }
 

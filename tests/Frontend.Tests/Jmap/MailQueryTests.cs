@@ -28,6 +28,8 @@ public sealed class MailQueryTests(SqliteIndexNode node)
         ("'operator':'NOT','conditions':[{'from':'zoe'},{'maxSize':19}]", "cb"),
         ("'operator':'NOT','conditions':[{'inMailbox':'F1'}]", "d"), ("'operator':'NOT','conditions':[{}]", ""),
         ("'operator':'AND','conditions':[{'inMailbox':'F1'},{'inMailbox':'ARCHIVE'}]", "a"),
+        ("'text':'lun* fox*'", "ba"), ("'after':'2024-03-04T00:00:00.000Z','notKeyword':'$seen'", "d"),
+        ("'operator':'OR','conditions':[{'hasKeyword':'work'},{'notKeyword':'$seen'}]", "dca"),
         ("'operator':'OR','conditions':[]", ""), ("'operator':'AND','conditions':[]", "dcba"),
         ($"'text':'{string.Join(' ', Enumerable.Range(0, 65))}'", "invalidArguments"),
         ("'header':[]", "invalidArguments"), ("'minSize':-1", "invalidArguments"), ("'colour':1", "unsupportedFilter"));

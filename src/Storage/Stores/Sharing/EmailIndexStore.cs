@@ -51,6 +51,11 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
     private const string EmailsOfThreads =
         Emails + "AND body IN (SELECT body + 0 FROM email_row WHERE thread = ANY ($2) AND mailbox + 0 = $1)";
 
+    /// <summary>It reads no message if the mailbox has never had the keyword $3.</summary>
+    private const string MayHaveKeyword =
+        $"EXISTS (SELECT 1 FROM {KeywordSql.All} WHERE lower(name) = $3) AND (more_keywords IS NOT NULL OR keywords & "
+        + "(SELECT CAST(1 AS bigint) << max(id) FROM keyword WHERE mailbox = $1 AND lower(name) = $3) <> 0)";
+
     /// <summary>A removed user gets no index, because the erasure may already have passed these tables.</summary>
     private const string InsertIndex =
         "INSERT INTO email_index (mailbox, version, seed, modseq, last_number, is_complete, gone_rows, folders) SELECT "
@@ -181,16 +186,25 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
     }
 
+    public ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
+    {
+        var flag = EmailKeywords.FlagOf(keyword);
+        var test = flag == 0 ? MayHaveKeyword : flag == MessageAttributes.Seen ? "flags & $3 = 0" : "flags & $3 <> 0";
+        return LookUpAsync(
+            $"SELECT body FROM message WHERE mailbox = $1 AND {test} LIMIT $2", static row => new BodyId(row.Number(0)),
+            owner.Value, limit, flag == 0 ? keyword : (int)flag);
+    }
+
     public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page)
     {
         var (beyond, within, order, start, end) = page.IsAscending
             ? (">", "<", "ASC", page.Range.From, page.Range.Before)
             : ("<", ">=", "DESC", page.Range.Before, page.Range.From);
         var source = page.Range.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
-        return ListRowsAsync(
+        return LookUpAsync(
             $"{Rows}mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6) "
             + $"AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7",
-            owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
+            ReadRow, owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
             page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit, end);
     }
 
@@ -231,8 +245,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         row.Number(0), new((int)row.Number(1)), new((uint)row.Number(2)), new(row.Number(3)), row.Number(4),
         row.Number(5), (MessageAttributes)row.Number(6), row.Number(7), row.Number(8), row.Number(9));
 
-    private ValueTask<ImmutableArray<IndexedRow>> ListRowsAsync(string sql, params object[] values) =>
-        engine.ReadByIndexAsync(session => session.LookUpAsync(sql, ReadRow, values), CancellationToken.None);
+    private ValueTask<ImmutableArray<T>> LookUpAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
+        engine.ReadByIndexAsync(session => session.LookUpAsync(sql, read, values), CancellationToken.None);
 
     private Task RunAsync(params SqlLookup[] lookups) => engine.LookUpAsync(lookups, CancellationToken.None);
 }
