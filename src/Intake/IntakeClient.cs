@@ -24,6 +24,9 @@ internal sealed record IntakeClient(
     /// <inheritdoc cref="Submission.FilesCopyIn"/>
     public AccountId? FilesCopyIn { get; init; }
 
+    /// <summary>The user's sender addresses are checked even if the mail stays in the tenant.</summary>
+    public bool NeedsOwnAddresses { get; init; }
+
     /// <summary>Null without a login.</summary>
     public SubmissionPolicy? Sending { get; set; }
 

@@ -10,7 +10,9 @@ namespace MailCluster.Intake.Inspection;
 /// tenant is rejected if it names someone else (invariant I12).
 /// </summary>
 /// <param name="sending">Is told of the address for which the user needed a send-as grant.</param>
-internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy sending) : IMessageInspector
+/// <param name="checksAll">Also rejects such mail if it stays in the tenant.</param>
+internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy sending, bool checksAll)
+    : IMessageInspector
 {
     public static readonly InspectionVerdict.Refuse NotYours =
         new(new SmtpReply(550, "5.7.1", "The address in From: is not one of yours"));
@@ -29,7 +31,7 @@ internal sealed class AuthorInspector(RecipientRoutes routes, SubmissionPolicy s
         var otherwise = message.IsFromHost ? AddressProof.Host : AddressProof.None;
         var origin = message.Findings.Submitter = MailOrigin.Of(
             user, ownsSender ? AddressProof.Login : otherwise, ownsAuthors ? AddressProof.Login : otherwise);
-        if (message.IsFromHost || !await LeavesTenantAsync(envelope).ConfigureAwait(false))
+        if (message.IsFromHost || !(checksAll || await LeavesTenantAsync(envelope).ConfigureAwait(false)))
         {
             return InspectionVerdict.Pass.Unchanged;
         }

@@ -37,8 +37,8 @@ internal sealed class InspectorChain(
     /// <summary>All inspectors, in order. A row gets the message and the inspectors that it has so far.</summary>
     private readonly Func<Arrival, ImmutableArray<IMessageInspector>, ImmutableArray<IMessageInspector>>[] _table =
     [
-        (mail, _) => mail.Envelope.User is not null && MayLeaveTenant(mail, filters)
-            ? [new AuthorInspector(routes, mail.Client.Sending!)] : [],
+        (mail, _) => mail.Envelope.User is not null && (MayLeaveTenant(mail, filters) || mail.Client.NeedsOwnAddresses)
+            ? [new AuthorInspector(routes, mail.Client.Sending!, mail.Client.NeedsOwnAddresses)] : [],
         (mail, _) => mail.Client.Inspectors,
         (mail, _) => mail.Envelope.User is { } user && SharedSenderInspector.AppliesTo(mail.Body.Head.Span, user)
             ? [new SharedSenderInspector(routes, mail.Client.Sending!)] : [],

@@ -38,7 +38,8 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         return responses;
     }
 
-    private async ValueTask AnswerAsync(JmapRequest request, Invocation invocation, List<Invocation> responses)
+    private async ValueTask AnswerAsync(
+        JmapRequest request, Invocation invocation, List<Invocation> responses, JsonObject? fallback = null)
     {
         var (method, start) = (_methods[invocation.Name], time.GetTimestamp());
         var call = new JmapCall(request, request.Primary, new(invocation.Arguments));
@@ -64,7 +65,7 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         }
 
         metrics.Called(method.Name, result.Error?.Type, time.GetElapsedTime(start));
-        if (result.Value is not { } response)
+        if ((result.Value ?? call.Fallback ?? fallback) is not { } response)
         {
             responses.Add(new("error", result.Error!.ToJson(), invocation.Id));
             return;
@@ -78,7 +79,10 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         responses.Add(invocation with { Arguments = response });
         if (call.ImplicitCall is var (name, arguments))
         {
-            await AnswerAsync(request, new(name, arguments, invocation.Id), responses);
+            // A draft that was sent must be filed even if the client has gone, or its user would send it again.
+            (var aborted, request.Http.RequestAborted) = (request.Aborted, CancellationToken.None);
+            await AnswerAsync(request, new(name, arguments, invocation.Id), responses, call.ImplicitFallback);
+            request.Http.RequestAborted = aborted;
         }
     }
 

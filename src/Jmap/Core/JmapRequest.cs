@@ -86,6 +86,12 @@ internal sealed record JmapCall(JmapRequest Request, JmapAccount Account, JsonFi
     /// <summary>A call that runs after this one has succeeded, and answers under its id (RFC 8620 §3.2).</summary>
     public (string Name, JsonObject Arguments)? ImplicitCall { get; set; }
 
+    /// <summary>The response that replaces a later error of this call.</summary>
+    public JsonObject? Fallback { get; set; }
+
+    /// <summary>The <see cref="Fallback"/> of the implicit call, whose error would look like this call's.</summary>
+    public JsonObject? ImplicitFallback { get; set; }
+
     /// <summary>Set it before the first write. A later exception is then reported as serverPartialFail.</summary>
     public bool MayHaveWritten { get; set; }
 }

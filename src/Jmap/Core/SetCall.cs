@@ -23,6 +23,8 @@ internal sealed class SetCall(JmapCall call)
 
     public bool HasFailures => Create.HasFailures || _notUpdated.Count + _notDestroyed.Count > 0;
 
+    public bool HasSuccesses => Create.HasSuccesses || _updated.Count + _destroyed.Count > 0;
+
     /// <summary>Call it after reading any further arguments.</summary>
     public JmapError? Check() => Create.Check(_update.Length + _destroy.Length);
 
@@ -88,6 +90,8 @@ internal sealed class Creations(JmapCall call, string argument)
     /// <summary>The objects that have been created so far, each with its entry in the response.</summary>
     public IEnumerable<(JsonObject Value, JsonObject Result)> Created =>
         Objects.Where(one => _created.ContainsKey(one.Id)).Select(one => (one.Value, _created[one.Id]!.AsObject()));
+
+    public bool HasSuccesses => _created.Count > 0;
 
     /// <param name="others">The number of objects that the call updates or destroys.</param>
     public JmapError? Check(int others = 0) => call.Arguments.CheckArguments()

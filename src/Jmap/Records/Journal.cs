@@ -68,8 +68,13 @@ internal sealed class Journal(ISqlEngine engine, OpenFolders folders)
     public ValueTask AnnounceAsync(MailboxId mailbox) => MailboxWatch.WakeAllAsync(folders, mailbox);
 
     /// <summary>Ends a state, so that only one of several calls with the same "ifInState" goes on.</summary>
-    public async ValueTask<bool> TryClaimAsync(MailboxId mailbox, string type, Snapshot snapshot) =>
-        await AppendAsync(mailbox, type, snapshot.Row, ["-"]) is not null;
+    /// <returns>The next state, or null if another call was first.</returns>
+    public async ValueTask<string?> TryClaimAsync(MailboxId mailbox, string type, Snapshot snapshot) =>
+        (await AppendAsync(mailbox, type, snapshot.Row, ["-"]))?.State;
+
+    /// <summary>Undoes the claim of a call that has changed nothing, unless the state has advanced since.</summary>
+    public Task ReleaseAsync(MailboxId mailbox, string type, Snapshot snapshot, string claim) =>
+        _store.TryReplaceAsync(mailbox, type, claim, snapshot.Row);
 
     /// <summary>"used" stands apart, because Quota/changes says if nothing else has changed (RFC 9425 §4.3).</summary>
     private static string[] DigestLine(JsonObject one) =>

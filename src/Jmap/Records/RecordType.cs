@@ -151,16 +151,23 @@ internal abstract class RecordType(Journal journal, string name, string capabili
 
         var before = await ReadAsync(call.Account);
         var hasChanges = set.Create.Objects.Length > 0 || set.Update.Any() || set.Destroy.Any();
+        string? claim = null;
         if (set.IfInState is { } expected && (expected != before.State
-            || (hasChanges && !await journal.TryClaimAsync(call.Account.Mailbox, name, before))))
+            || (hasChanges && (claim = await journal.TryClaimAsync(call.Account.Mailbox, name, before)) is null)))
         {
             return JmapError.StateMismatch;
         }
 
         await change(set, before);
+        if (claim is not null && !set.HasSuccesses)
+        {
+            await journal.ReleaseAsync(call.Account.Mailbox, name, before, claim);
+        }
 
-        // An error from here on would make the client send its mail again.
-        return set.Respond(before.State, await PublishAsync(call.Account) ?? before.State);
+        // The response is complete before the new state is read, because an error would make a client send again.
+        var response = call.Fallback = set.Respond(before.State, before.State);
+        response["newState"] = await PublishAsync(call.Account) ?? before.State;
+        return response;
     }
 
     private static MethodResult RespondWithChanges(QueryChangesCall query, Snapshot snapshot, string[] found)

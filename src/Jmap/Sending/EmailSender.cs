@@ -10,12 +10,16 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Jmap.Sending;
 
 /// <summary>Submits an Email, and translates the listener's refusals into the errors of RFC 8621 §7.5.</summary>
-internal sealed class EmailSender(ISubmissions listener, IBodyStore bodies)
+internal sealed class EmailSender(
+    ISubmissions listener, IBodyStore bodies, SwitchStore switches, Identities identities)
 {
     private static readonly JmapError NoSuchEmail = JmapError.InvalidProperties("There is no such Email.", "emailId");
 
@@ -29,8 +33,7 @@ internal sealed class EmailSender(ISubmissions listener, IBodyStore bodies)
             return ForbiddenToSend("This server has no submission listener.");
         }
 
-        // SMTP checks this switch at the login, which must succeed here so that the user can read mail.
-        if (call.Account.SwitchedOff.HasFlag(UserSwitches.Smtp))
+        if (!await MaySendAsync(call.Request.User))
         {
             return ForbiddenToSend(SmtpReplies.SendingOff.Value.FirstLine);
         }
@@ -41,16 +44,20 @@ internal sealed class EmailSender(ISubmissions listener, IBodyStore bodies)
             return NoSuchEmail;
         }
 
+        // Both faults would lose recipients, and a stray line can turn a later Bcc field into text.
+        if (head.Length > rules.MaxHeaderSize || !HasOnlyFields(head.Span))
+        {
+            return InvalidEmail("The header is too large, or has a line that is not a field.", "headers");
+        }
+
         var header = WrittenMessage.HeaderOf(head.Span);
         if (Envelope.FindInvalid(header, envelope is null) is [_, ..] invalid)
         {
             return InvalidEmail("An address field is malformed, or names several senders.", invalid);
         }
 
-        // A cut header would lose recipients, even if the session accepts it after the removal of Bcc.
         envelope ??= Envelope.Of(header, identity);
-        if ((head.Length > rules.MaxHeaderSize ? InvalidEmail("The header is too large.", "headers")
-            : CheckRecipients(envelope, rules)) is { } error)
+        if (CheckRecipients(envelope, rules) is { } error)
         {
             return error;
         }
@@ -72,6 +79,22 @@ internal sealed class EmailSender(ISubmissions listener, IBodyStore bodies)
             : new JsonObject { ["id"] = "Q" + result.QueueId, ["envelope"] = envelope.ToJson() };
     }
 
+    /// <summary>SMTP checks this at the login, which must succeed here so that the user can read mail.</summary>
+    private async ValueTask<bool> MaySendAsync(SaslIdentity user) => user.Delegation is not { IsMaster: true }
+        && (!user.SwitchedOff.HasFlag(UserSwitches.Smtp) || await switches.FindAsync(
+            user.Tenant, await identities.OwnerOfAsync(user.Account.Mailbox), default) is { MaySendByJmap: true });
+
+    private static bool HasOnlyFields(ReadOnlySpan<byte> head)
+    {
+        var rest = head.StartsWith(Encoding.UTF8.Preamble) ? head[Encoding.UTF8.Preamble.Length..] : head;
+        while (!HeaderSection.NameOf(rest).IsEmpty)
+        {
+            rest = rest[HeaderSection.FieldLength(rest)..];
+        }
+
+        return !head.IsEmpty && rest.Trim("\r\n"u8).IsEmpty;
+    }
+
     private static JmapError? CheckRecipients(Envelope envelope, SmtpSessionOptions rules) =>
         envelope.To.Length == 0 ? new("noRecipients", "The message has no recipients.")
         : envelope.To.Length > rules.MaxRecipientsPerMessage
@@ -86,8 +109,7 @@ internal sealed class EmailSender(ISubmissions listener, IBodyStore bodies)
             var text = reply.FirstLine;
             var error = SmtpRefusals.NameOf(reply) switch
             {
-                _ when reply == SmtpReplies.ForeignSender.Value => new JmapError("forbiddenMailFrom", text)
-                    .With("invalidRecipients", result.Refused.Select(one => envelope.To[one.Index].Email).ToJson()),
+                _ when reply == SmtpReplies.ForeignSender.Value => new JmapError("forbiddenMailFrom", text),
                 _ when reply == AuthorInspector.NotYours.Reply => new("forbiddenFrom", text),
                 _ when reply == SmtpReplies.SendingOff.Value => ForbiddenToSend(text),
                 _ when reply.Enhanced == "5.3.4" =>

@@ -16,9 +16,12 @@ internal sealed record EnvelopeAddress(string Email, JsonObject? Parameters = nu
     public string Path => SmtpAddress.Read(Email) is { Domain: { } domain } path
         ? SmtpAddress.Write(Ascii.IsValid(domain) ? path : path with { Domain = DomainName.ToAscii(domain) }) : Email;
 
+    /// <summary>Also checks <see cref="Path"/>, because IDNA turns full-width characters into SMTP syntax.</summary>
     public static bool IsValid(string email) => email.Length <= LengthMax
         && SmtpAddress.Read(email) is { LocalPart.Length: > 0, Domain: not null } path
-        && (email[0] == '"' || SmtpAddress.Write(path) == email) && SmtpAddress.IsWritable(email);
+        && (email[0] == '"' || SmtpAddress.Write(path) == email) && SmtpAddress.IsWritable(email)
+        && new EnvelopeAddress(email).Path is var sent && SmtpAddress.IsWritable(sent)
+        && SmtpAddress.Read(sent).LocalPart == path.LocalPart;
 
     public static EnvelopeAddress? Read(JsonObject? json)
     {
@@ -57,7 +60,9 @@ internal sealed record Envelope(EnvelopeAddress From, EnvelopeAddress[] To)
         }
 
         var fields = new JsonFields(json);
-        var from = EnvelopeAddress.Read(fields.Map("mailFrom"));
+
+        // aerc 0.20 writes the name in lower case.
+        var from = EnvelopeAddress.Read(fields.Map("mailFrom") ?? fields.Map("mailfrom"));
         var to = Array.ConvertAll(fields.Require("rcptTo").Objects("rcptTo") ?? [], EnvelopeAddress.Read);
         if (from is not null && (from.Email.Length == 0 || EnvelopeAddress.IsValid(from.Email))
             && !to.Contains(null) && fields.CheckProperties() is null)

@@ -1,8 +1,10 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Jmap;
 
 namespace MailCluster.Jmap.Sending;
@@ -34,6 +36,11 @@ internal sealed class IdentityFeature(Journal journal, Identities identities, Ti
         (json["id"], json["email"], json["mayDelete"]) = (identity.Id, identity.Email, identity.IsAdded);
         return json;
     }
+
+    /// <summary>A Bcc or Reply-To address diverts mail as forwarding does, also that of other members.</summary>
+    private static AuditScope Audit(JmapCall call, string action) => new(
+        new(call.Request.User.Address, AuditActor.UserRole, ClientOf(call).ToString()), action,
+        call.Request.User.Tenant, call.Account.Address, new(call.Account.Mailbox.Value));
 
     private static JsonObject ReadSettings(JsonFields fields, string defaultName) => new()
     {
@@ -81,6 +88,7 @@ internal sealed class IdentityFeature(Journal journal, Identities identities, Ti
                         : JmapError.Forbidden("This identity exists as long as the account may use its address.");
                 }
 
+                using var audit = Audit(call, "identity.remove").Set("email", identity.Email, null);
                 await identities.Store.DeleteAsync(call.Account.Mailbox, identity.Row.Name);
                 return null;
             });
@@ -106,7 +114,7 @@ internal sealed class IdentityFeature(Journal journal, Identities identities, Ti
             return new JmapError("forbiddenFrom", $"This account may not send as {email}.");
         }
 
-        var row = new IdentityRow($"{Guid.CreateVersion7(time.GetUtcNow()):N}", Identities.Shorten(owner, email), "");
+        var row = new IdentityRow($"{Guid.CreateVersion7(time.GetUtcNow()):N}", Identities.Shorten(owner, email), "{}");
         return await SaveAsync(call, all, new(row, email, ""), settings)
             ?? (MethodResult)Unlike(given, Describe(all[^1]));
     }
@@ -136,6 +144,13 @@ internal sealed class IdentityFeature(Journal journal, Identities identities, Ti
         if (row.Settings.Length > IdentityStore.SettingsMax)
         {
             return new("tooLarge", $"An identity can have at most {IdentityStore.SettingsMax} characters.");
+        }
+
+        using var audit = Audit(call, "identity.set").Set("email", null, identity.Email);
+        var old = Describe(identity);
+        foreach (var (name, value) in settings)
+        {
+            _ = audit.Set(name, old[name]?.ToJsonString(Unescaped), value?.ToJsonString(Unescaped));
         }
 
         if (!await identities.SaveAsync(call.Account.Mailbox, row, all))

@@ -44,9 +44,11 @@ internal sealed class OnSuccess(JmapCall call)
         return !folders.Contains(null) && folders.Exists(static folder => folder!.Role == "sent");
     }
 
-    /// <summary>Returns null if no Email is to be changed.</summary>
-    public (string Name, JsonObject Arguments)? ToCall()
+    /// <summary>Sets the implicit call, if any Email is to be changed.</summary>
+    public void Schedule()
     {
+        var state = call.Request.Opened.GetValueOrDefault(call.Account.Mailbox)?.EmailState;
+
         // The sender may be a recipient, so what the request has read may be out of date.
         call.ForgetAccount(call.Account.Mailbox);
         call.ForgetAccount(call.Request.Primary.Mailbox);
@@ -60,10 +62,15 @@ internal sealed class OnSuccess(JmapCall call)
             }
         }
 
-        var destroy = _destroy.Select(EmailOf).OfType<string>().ToJson();
-        return update.Count + destroy.Count == 0 ? null : (
+        var destroy = _destroy.Select(EmailOf).OfType<string>().Distinct().ToList();
+        call.ImplicitCall = update.Count + destroy.Count == 0 ? null : (
             "Email/set",
-            new JsonObject { ["accountId"] = call.Account.Id, ["update"] = update, ["destroy"] = destroy });
+            new JsonObject { ["accountId"] = call.Account.Id, ["update"] = update, ["destroy"] = destroy.ToJson() });
+
+        var failed = new SetCall(call with { Arguments = new([]) });
+        update.ToList().ForEach(one => failed.ReportUpdate(one.Key, JmapError.PartialFail));
+        destroy.ForEach(id => failed.ReportDestroy(id, JmapError.PartialFail));
+        call.ImplicitFallback = state is null ? null : failed.Respond(null, state);
     }
 
     private string? EmailOf(string submission) => _emails.GetValueOrDefault(call.Request.Resolve(submission));

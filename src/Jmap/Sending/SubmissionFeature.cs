@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Actors;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake;
 using MailCluster.Jmap.Core;
@@ -13,7 +14,7 @@ namespace MailCluster.Jmap.Sending;
 /// <summary>EmailSubmission (RFC 8621 §7). Mail is sent at once, so a record never changes.</summary>
 internal sealed class SubmissionFeature(
     Journal journal, ISqlEngine engine, Identities identities, EmailSender sender, ISubmissions listener,
-    TimeProvider time) : RecordType(
+    TimeProvider time, ILogger<SubmissionFeature> log) : RecordType(
     journal, "EmailSubmission", Capability.Submission, "identityId", "emailId", "threadId", "envelope", "sendAt",
     "undoStatus", "deliveryStatus", "dsnBlobIds", "mdnBlobIds")
 {
@@ -80,7 +81,9 @@ internal sealed class SubmissionFeature(
             var records = before.Objects.ToDictionary(static one => one["id"].AsText()!);
             foreach (var (key, given) in set.Create.Objects)
             {
-                var result = await CreateAsync(call, given, onSuccess, $"#{key}");
+                MethodResult result = default;
+                result = await TryAsync(call, async () => result = await CreateAsync(call, given, onSuccess, $"#{key}"))
+                    ?? result;
                 if (result.Value is { } record)
                 {
                     records[record["id"].AsText()!] = record;
@@ -99,17 +102,13 @@ internal sealed class SubmissionFeature(
 
             foreach (var id in set.Destroy)
             {
-                if (records.Remove(id, out var record))
-                {
-                    call.MayHaveWritten = true;
-                    await _store.DeleteAsync(call.Account.Mailbox, id);
-                    onSuccess.Add(record);
-                }
-
-                set.ReportDestroy(id, record is null ? JmapError.NotFound : null);
+                var error = !records.Remove(id, out var record) ? JmapError.NotFound
+                    : await TryAsync(call, () => _store.DeleteAsync(call.Account.Mailbox, id));
+                set.ReportDestroy(id, error);
+                onSuccess.Add(error is null ? record : null);
             }
 
-            call.ImplicitCall = onSuccess.ToCall();
+            onSuccess.Schedule();
         });
     }
 
@@ -140,6 +139,7 @@ internal sealed class SubmissionFeature(
             return error;
         }
 
+        call.Request.Aborted.ThrowIfCancellationRequested();
         call.MayHaveWritten = true;
         var result = await sender.SendAsync(
             call, identity!, email!, envelope, onSuccess.FilesInSent(reference, account, email!));
@@ -149,7 +149,8 @@ internal sealed class SubmissionFeature(
             (record["threadId"], record["undoStatus"]) = (Ids.Format('T', email.Thread), "final");
             (record["dsnBlobIds"], record["mdnBlobIds"]) = (new JsonArray(), new JsonArray());
             (record["deliveryStatus"], record["sendAt"]) = (null, time.GetUtcNow().ToUtcDate());
-            await KeepAsync(call, record);
+            _ = record.ToJsonString() is not { Length: <= RecordLengthMax } json ? null : await TryAsync(
+                call, () => _store.AddAsync(call.Account.Mailbox, record["id"].AsText()!, TimeOf(record), json));
         }
 
         return result;
@@ -163,18 +164,23 @@ internal sealed class SubmissionFeature(
         }
     }
 
-    private async ValueTask KeepAsync(JmapCall call, JsonObject record)
+    /// <summary>An error of the whole call would hide its sent mail, which a client would send again.</summary>
+    private async ValueTask<JmapError?> TryAsync(JmapCall call, Func<Task> step)
     {
         try
         {
-            if (record.ToJsonString() is { Length: <= RecordLengthMax } json)
-            {
-                await _store.AddAsync(call.Account.Mailbox, record["id"].AsText()!, TimeOf(record), json);
-            }
+            await step();
+            return null;
         }
-        catch (StoreUnavailableException)
+        catch (Exception e) when (e is StoreUnavailableException or AskFailedException or AccountGoneException
+            or OperationCanceledException)
         {
-            // The mail is committed, and an error would make the client send it again.
+            return JmapError.Unavailable;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            JmapLog.MethodFailed(log, "EmailSubmission/set", call.Request.User.Address, e);
+            return JmapError.PartialFail;
         }
     }
 }

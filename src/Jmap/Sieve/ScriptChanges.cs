@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Unicode;
 using MailCluster.Actors.Sieve;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
@@ -48,7 +49,8 @@ internal sealed class ScriptChanges(JmapCall call, ScriptIdStore scripts, SieveS
 
         var tooLarge = ScriptRules.CheckSize(blob.Size);
         var content = tooLarge is null ? await blob.ReadAllAsync() : [];
-        return (content, ErrorOf(tooLarge ?? await Task.Run(() => store.Check(Owner, content))));
+        return (content, !Utf8.IsValid(content) ? new("invalidSieve", "The script is not valid UTF-8.")
+            : ErrorOf(tooLarge ?? await Task.Run(() => store.Check(Owner, content))));
     }
 
     public async ValueTask RunAsync(SetCall set, string? activate, bool deactivates)

@@ -1,3 +1,4 @@
+using MailCluster.Actors;
 using MailCluster.Actors.Sieve;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
@@ -26,7 +27,8 @@ internal sealed class SieveFeature(Journal journal, ISqlEngine engine, SieveScri
         new(Capability.Sieve)
         {
             IsIn = IsIn,
-            OfServerAsync = static () => new(new JsonObject { ["implementation"] = "MailCluster" }),
+            OfServerAsync = static () =>
+                new(new JsonObject { ["implementation"] = $"MailCluster {ProgramVersion.Short}" }),
             OfAccount = static _ => new()
             {
                 ["maxSizeScriptName"] = NameBytesMax,

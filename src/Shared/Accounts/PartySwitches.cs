@@ -24,6 +24,13 @@ internal readonly record struct SwitchValues(UserSwitches On, UserSwitches Off, 
 /// <summary>The switches of a user, or the defaults of a tenant, as both parties have set them.</summary>
 internal sealed record PartySwitches(SwitchValues Host, SwitchValues Tenant)
 {
+    /// <summary>
+    /// A party that turns SMTP off also stops sending by JMAP, unless it turns JMAP on for this user. So nobody who
+    /// could not send before JMAP existed gains a way.
+    /// </summary>
+    public bool MaySendByJmap => (Party.Host | Party.Tenant).Each()
+        .All(party => !IsOffBy(party, UserSwitches.Smtp) || Of(party).SettingOf(UserSwitches.Jmap) == true);
+
     public SwitchValues Of(Party party) => party == Party.Host ? Host : Tenant;
 
     public bool IsOn(UserSwitches one) =>

@@ -58,6 +58,8 @@ public abstract partial class SendingSuite
         Same("overQuota", Assert.Single(many["notCreated"]!.AsObject()).Value!["type"]);
         Same(new JsonArray(true, "", null), Pick(many["created"]!["k1"], "mayDelete", "name", "email"));
         Assert.Null(await DestroyAsync("Identity", Id(many["created"]!["k1"])));
+        var audit = await node.OkAsync($"audit --target ann@{_d} --limit 100");
+        Assert.All(["identity.set", "log@far.test", "identity.remove"], part => Has(part, audit));
 
         await node.OkAsync($"user rename ann@{_d} lee@{_d} --no-alias");
         using var lee = await ConnectAsync($"lee@{_d}");
@@ -180,6 +182,8 @@ public abstract partial class SendingSuite
         Same(state, set["newState"]);
         Has("line 2", (await Ann.CallAsync("SieveScript/validate", new { blobId }))["error"]!.ToJsonString());
         Assert.Null((await Ann.CallAsync("SieveScript/validate", new { blobId = good }))["error"]);
+        blobId = await Ann.UploadAsync(Encoding.Latin1.GetBytes("# Büro\r\nkeep;"));
+        Same("invalidSieve", (await CreateAsync("SieveScript", new { blobId }))["type"]);
     }
 
     [Fact]

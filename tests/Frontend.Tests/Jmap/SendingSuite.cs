@@ -35,7 +35,21 @@ public sealed class SqliteSendingNode() : SendingNode(isCluster: false);
 public sealed class PostgresSendingNode() : SendingNode(isCluster: true);
 
 public sealed class SqliteJmapSendingTests(SqliteSendingNode node)
-    : SendingSuite(node), IClassFixture<SqliteSendingNode>;
+    : SendingSuite(node), IClassFixture<SqliteSendingNode>
+{
+    [Theory]
+    [InlineData("INSERT ON jmap_submission", "destroyed")]
+    [InlineData("INSERT ON jmap_journal", "destroyed")]
+    [InlineData("INSERT ON tombstone", "notDestroyed")]
+    public async Task A_store_failure_after_the_mail_was_accepted_is_not_a_method_error(string write, string outcome)
+    {
+        var responses = await SubmitWithFailingAsync(write);
+
+        Assert.Equal(["EmailSubmission/set", "Email/set"], responses.Select(one => (string)one![0]!));
+        Assert.NotNull(responses[0]![1]!["created"]);
+        Assert.NotNull(responses[1]![1]![outcome]);
+    }
+}
 
 public sealed class PostgresJmapSendingTests(PostgresSendingNode node)
     : SendingSuite(node), IClassFixture<PostgresSendingNode>;
@@ -88,13 +102,20 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
 
         Same("noRecipients", (await SubmitAsync(email))["type"]);
         Same(3, (await SubmitAsync(email, Envelope(ann, bob, bob, bob, bob)))["maxRecipients"]);
-        foreach (var bad in (string[])[$"nobody@{_d}", "bob", $"{bob}> NOTIFY=NEVER", "a b@far.test", "a@b\r\nDATA"])
+        foreach (var bad in (string[])
+        [
+            $"nobody@{_d}", "bob", $"{bob}> NOTIFY=NEVER", "a b@far.test", "a@b\r\nDATA",
+            $"{bob}\uFF1E\u3000ORCPT\uFF1Drfc822\uFF1Bx", $"{bob}\uFF1E\u3000ORCPT\uFF1Drfc822\uFF1Bx\uFF20y",
+        ])
         {
             Same(new[] { bad }, (await SubmitAsync(email, Envelope(ann, bob, bad)))["invalidRecipients"]);
         }
 
         Same("forbiddenMailFrom", (await SubmitAsync(email, Envelope(bob, bob, far)))["type"]);
         Same("forbiddenFrom", (await SubmitAsync(await DraftAsync($"From: {bob}\r\nTo: {bob}, {far}")))["type"]);
+        Same("forbiddenMailFrom", (await SubmitAsync(email, Envelope(bob, bob)))["type"]);
+        Same("forbiddenFrom", (await SubmitAsync(await DraftAsync($"From: {bob}\r\nTo: {bob}")))["type"]);
+        Same("invalidEmail", (await SubmitAsync(await DraftAsync($"To: {bob}\r\nstray\r\nBcc: {far}")))["type"]);
         var twoAuthors = await SubmitAsync(await DraftAsync($"From: {ann}, {bob}\r\nTo: {bob}"));
         Same(new JsonArray("invalidEmail", new JsonArray("from")), Pick(twoAuthors, "type", "properties"));
         var large = await DraftAsync($"To: {bob}", string.Concat(Enumerable.Repeat("12345678\r\n", 40_000)));
@@ -203,6 +224,54 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
         Assert.Equal(isMovedByClient, Assert.Single(JmapClient.Texts(sent["ids"])) == good);
         var others = new { inMailboxOtherThan = new[] { inMailbox } };
         Same(new[] { bad }, (await Ann.CallAsync("Email/query", new { accountId, filter = others }))["ids"]);
+    }
+
+    [Fact]
+    public async Task A_user_without_smtp_sends_only_if_jmap_is_turned_on_explicitly()
+    {
+        var email = await DraftAsync($"To: bob@{_d}");
+        await node.OkAsync($"tenant switches {_d} --smtp off");
+        Same("forbiddenToSend", (await SubmitAsync(email))["type"]);
+
+        await node.OkAsync($"user switches ann@{_d} --imap off --jmap on");
+
+        Same("final", (await SubmitAsync(email))["undoStatus"]);
+    }
+
+    [Fact]
+    public async Task A_call_whose_objects_all_fail_keeps_the_state()
+    {
+        foreach (var type in (string[])["Identity", "EmailSubmission", Vacation, "SieveScript"])
+        {
+            var ifInState = await StateAsync(type);
+            var set = await Ann.CallAsync($"{type}/set", new { ifInState, create = new { k = new { bad = 1 } } });
+            Same(ifInState, set["newState"]);
+        }
+    }
+
+    [Fact]
+    public async Task A_failure_of_a_later_submission_does_not_hide_a_sent_one()
+    {
+        var a = new { identityId = Id((await ListAsync("Identity"))[0]), emailId = await DraftAsync($"To: bob@{_d}") };
+        var create = new { a, b = a with { identityId = "other" } };
+
+        await node.SqlAsync("ALTER TABLE jmap_identity RENAME TO away");
+        var set = (await Ann.SendAsync(("EmailSubmission/set", new { create })))[0]![1]!;
+        await node.SqlAsync("ALTER TABLE away RENAME TO jmap_identity");
+
+        Same("final", set["created"]?["a"]?["undoStatus"]);
+        Has("server", (string)set["notCreated"]!["b"]!["type"]!);
+    }
+
+    /// <summary>Sends and destroys a draft while a trigger of SQLite refuses one kind of write.</summary>
+    protected async Task<JsonArray> SubmitWithFailingAsync(string write)
+    {
+        var k = new { identityId = Id((await ListAsync("Identity"))[0]), emailId = await DraftAsync($"To: bob@{_d}") };
+        await node.SqlAsync($"CREATE TRIGGER failing BEFORE {write} BEGIN SELECT RAISE(ABORT, 'failing'); END");
+        var responses = await Ann.SendAsync(
+            ("EmailSubmission/set", new { create = new { k }, onSuccessDestroyEmail = new JsonArray("#k") }));
+        await node.SqlAsync("DROP TRIGGER failing");
+        return responses;
     }
 
     private static string Id(JsonNode? one) =>

@@ -124,6 +124,30 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
         }
     }
 
+    [Theory]
+    [InlineData("Identity", 5)]
+    [InlineData("EmailSubmission", 3)]
+    [InlineData("VacationResponse", 3)]
+    [InlineData("SieveScript", 3)]
+    [InlineData("Quota", 2)]
+    public async Task Unchanged_settings_are_read_within_their_budget(string type, int budget)
+    {
+        await _client.CallAsync($"{type}/get");
+        await node.AssertAtMostAsync(budget, () => _client.CallAsync($"{type}/get"));
+    }
+
+    [Fact]
+    public async Task A_submission_with_its_record_keeps_its_budget()
+    {
+        await _imap.ImapAsync("APPEND INBOX " + Literal($"To: {_client.Address}\r\n\r\n"));
+        var emailId = (await _client.CallAsync("Email/query"))["ids"]![0];
+        var identityId = (await _client.CallAsync("Identity/get"))["list"]![0]!["id"];
+        var k = new { identityId, emailId };
+
+        await node.AssertAtMostAsync(14, async () =>
+            Assert.Null((await _client.CallAsync("EmailSubmission/set", new { create = new { k } }))["notCreated"]));
+    }
+
     private static Dictionary<string, object> Get(string resultOf, string name, string path, string properties) =>
         new() { ["#ids"] = new { resultOf, name, path }, ["properties"] = properties.Split() };
 

@@ -10,7 +10,7 @@ internal sealed partial class ModelNode
 {
     /// <summary>
     /// Imports the message as a draft, submits it, and destroys the draft. JMAP sends to all recipients or to none, so
-    /// the client tries again without the refused ones. The oracle then expects the same as from SMTP.
+    /// the client tries again without the refused ones.
     /// </summary>
     public async Task SubmitAsync(ModelMessage message)
     {

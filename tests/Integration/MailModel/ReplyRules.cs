@@ -24,6 +24,11 @@ internal sealed class ReplyRules(ModelHost host, ModelResult result, ModelMessag
         if (!IsProved(Message.Sender) || !IsProved(Message.From))
         {
             Require(Message.Accepted.All(to => TenantOf(to) is not null), "I12: only a proved name is relayed", null);
+            if (Message.UsesJmap)
+            {
+                Require(Message.Accepted.Count == 0, "JMAP sends only under a proved name", null);
+                return;
+            }
         }
 
         foreach (string to in Message.Recipients.Where(IsValid))

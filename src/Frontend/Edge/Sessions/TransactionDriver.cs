@@ -39,6 +39,7 @@ internal sealed class TransactionDriver(
         binding.Session.Role == SmtpRole.Gateway, binding.AuthservId is not null, binding.Inspectors)
     {
         FilesCopyIn = stored?.FilesCopyIn,
+        NeedsOwnAddresses = stored is not null,
     };
 
     public void Line(ReadOnlySpan<byte> line, DateTimeOffset now)
