@@ -45,7 +45,7 @@ def messages(count: int) -> Iterator[bytes]:
     for number in range(count):
         first = number - (0, 0, 1, 0, 1, 2, 0, 1, 2, 3)[number % 10]
         sent = time.gmtime(1_700_000_000 + 60 * number)
-        reply = "" if first == number else f"In-Reply-To: <{first}@example.org>\r\nReferences: <{first}@example.org>\r\n"
+        reply = f"In-Reply-To: <{first}@example.org>\r\nReferences: <{first}@example.org>\r\n" if first < number else ""
         text = (f"From: Sender {number % 50} <sender{number % 50}@example.org>\r\nTo: ann@example.test\r\n{reply}"
                 f"Subject: {'Re: ' if reply else ''}Topic {first}\r\nMessage-ID: <{number}@example.org>\r\n"
                 f"Date: {time.strftime('%d %b %Y %T', sent)} +0000\r\n\r\n{texts[number % 100]}\r\n")

@@ -1,7 +1,9 @@
 using System.Net;
 using System.Text;
+using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Storage.Postgres;
+using MailCluster.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Xunit;
@@ -82,6 +84,8 @@ public sealed class RollingUpgradeTests
 
         // The old node reads these copies, which both nodes have written.
         AssertCopies(cluster[1], 4);
+        cluster.Admin(1, "user", "switches", Node.User(Users + 2), "--imap", "off");
+        Assert.Equal("ServiceUnavailable", await ListByJmapAsync(cluster[2], Users + 1));
         Upgrade(cluster, 1);
         Send(cluster, "new");
         load.Run(20);
@@ -96,6 +100,8 @@ public sealed class RollingUpgradeTests
 
         AssertCopies(cluster[1], 6);
         AssertCopies(cluster[2], 6);
+        Assert.Equal("12 Emails", await ListByJmapAsync(cluster[2], Users + 1));
+        Assert.Equal("Unauthorized", await ListByJmapAsync(cluster[2], Users + 2));
         foreach (Receiver receiver in (Receiver[])[far, late])
         {
             Until.True(() => receiver.Taken.Length >= 6, "the forwarded and the queued copies have arrived");
@@ -157,6 +163,9 @@ public sealed class RollingUpgradeTests
         Assert.DoesNotMatch(LostLease, cluster[node].Log);
         cluster.Settings(node).Program = Programs.MailCluster;
         cluster.Settings(node).Root["Cluster"]!.AsObject().Remove("LeaseDuration");
+        cluster.Settings(node).Root["Jmap"] = JsonNode.Parse("""{ "Enabled": true, "AllowPlainHttp": true }""");
+        cluster.Settings(node).Root["Web"] =
+            JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
         cluster.StartNode(node);
         cluster.WaitUntilBalanced();
     }
@@ -200,6 +209,20 @@ public sealed class RollingUpgradeTests
                 string subject = Subject(copy.Text);
                 copy.AssertIs(Encoding.ASCII.GetBytes($"Subject: {subject}\r\n\r\nText\r\n"));
             });
+        }
+    }
+
+    private static async Task<string> ListByJmapAsync(Node node, int user)
+    {
+        using JmapClient client = new(new($"http://{node.Endpoint("web")}"), Node.User(user), Node.Password(user));
+        try
+        {
+            await client.ConnectAsync();
+            return $"{(await client.CallAsync("Email/get"))["list"]!.AsArray().Count} Emails";
+        }
+        catch (HttpRequestException refusal)
+        {
+            return $"{refusal.StatusCode}";
         }
     }
 

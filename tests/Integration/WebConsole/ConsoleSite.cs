@@ -135,6 +135,7 @@ public sealed class ConsoleSite : IAsyncDisposable
     private void Configure(NodeSettings settings)
     {
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
         settings.Root["Imap"] = JsonNode.Parse(
             """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Root["Restore"] = new JsonObject { ["Directory"] = _workplace.File("backups") };
