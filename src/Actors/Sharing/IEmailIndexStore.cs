@@ -51,6 +51,9 @@ internal interface IEmailIndexStore
     /// <summary>Returns the current messages of indexed bodies or of threads, except those with \Deleted.</summary>
     ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(MailboxId owner, long[] ids, bool areThreads);
 
+    /// <summary>Returns these folders' rows of the threads in which copies differ in \Seen or \Draft.</summary>
+    ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders);
+
     /// <summary>Lists the messages that may have a lowercase keyword. For $seen, it lists those without it.</summary>
     ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit);
 

@@ -25,7 +25,10 @@ internal sealed class MailAccount
     /// <summary>The ids of the readable folders, or null if the caller may read the whole mailbox.</summary>
     private readonly long[]? _readable;
 
-    private Dictionary<FolderId, EmailCounts>? _counts;
+    /// <summary>The folders whose counts wait for <see cref="CountCopiesAsync"/>, if there are several.</summary>
+    private long[] _mixed;
+
+    private string _corrections = "";
 
     public MailAccount(
         IEmailIndexStore store, MailboxId owner, AccountSnapshot snapshot, FolderAccess? access,
@@ -38,6 +41,8 @@ internal sealed class MailAccount
             : [.. Folders.Where(static folder => folder.MayRead).Select(static folder => (long)folder.Id.Value)];
         Indexed = _readable is null ? _head.Index.Folders
             : [.. _head.Index.Folders.Where(folder => _folders.ContainsKey(folder.Id)).Select(Restrict)];
+        _mixed = _readable is null ? []
+            : [.. Indexed.Where(static folder => folder.Mixed > 0).Select(static folder => (long)folder.Id.Value)];
         EmailModSeq = _readable is null ? _head.ModSeq
             : Folders.Select(static folder => folder.MayRead ? folder.Row.HighestModSeq.Value : 0).Append(0).Max();
     }
@@ -71,8 +76,8 @@ internal sealed class MailAccount
     /// <summary>Their counts and history. A reader of the whole mailbox also gets the deleted folders.</summary>
     public ImmutableArray<IndexedFolder> Indexed { get; }
 
-    /// <summary>False if the index lacks the latest flag changes.</summary>
-    public bool HasCounts => _head.Index.ModSeq == _head.ModSeq;
+    /// <summary>False if the index lacks the latest flag changes, or copies are still to be counted.</summary>
+    public bool HasCounts => _head.Index.ModSeq == _head.ModSeq && _mixed.Length < 2;
 
     /// <summary>Begins each state. It changes with a restore, and with the set of folders that are shared.</summary>
     public string Scope => field ??= Tag(
@@ -86,7 +91,7 @@ internal sealed class MailAccount
     /// stands for their names, parents and roles, because the owner's history of those depends on hidden folders.
     /// </summary>
     public string ReaderTag => field ??= IsOwn ? "0" : Tag(
-        $"{(int)Rights}",
+        $"{(int)Rights} {_corrections}",
         Folders.Where(folder => _readable is not null || folder.Rights != Rights || !folder.IsSubscribed)
             .Select(static folder => $"{folder.Id.Value} {(int)folder.Rights} {folder.Fingerprint()}"));
 
@@ -112,12 +117,36 @@ internal sealed class MailAccount
     /// <summary>The threads of the Emails that the request's queries have found.</summary>
     public Dictionary<BodyId, long> QueriedThreads { get; } = [];
 
+    private Dictionary<FolderId, EmailCounts> Counts =>
+        field ??= Indexed.ToDictionary(static one => one.Id, static one => one.Counts);
+
     public string StateAt(long position) => $"{Scope}-{Positions.Format(position)}";
 
     public AccountFolder? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
 
-    public EmailCounts CountsOf(FolderId folder) =>
-        (_counts ??= Indexed.ToDictionary(static one => one.Id, static one => one.Counts)).GetValueOrDefault(folder);
+    public EmailCounts CountsOf(FolderId folder) => Counts.GetValueOrDefault(folder);
+
+    /// <summary>
+    /// For a reader of single folders, the index counts each folder alone. This corrects the counts for Emails that are
+    /// unread in only some of the shared folders. The corrections have no history, so they become part of the state.
+    /// </summary>
+    public async ValueTask CountCopiesAsync()
+    {
+        if (_mixed.Length < 2)
+        {
+            return;
+        }
+
+        foreach (var thread in ThreadTally.Of(await _store.ListMixedAsync(Owner, _mixed)))
+        {
+            Counts[thread.Folder] =
+                Counts[thread.Folder].WithThread(-1, 0, thread.LocalUnread).WithThread(1, 0, thread.Unread);
+        }
+
+        _corrections = string.Concat(
+            Indexed.Where(one => one.Counts != Counts[one.Id]).Select(one => $"{one.Id.Value} {Counts[one.Id]}"));
+        _mixed = [];
+    }
 
     public long Latest(Func<IndexedFolder, long> value) => Indexed.IsEmpty ? 0 : Indexed.Max(value);
 

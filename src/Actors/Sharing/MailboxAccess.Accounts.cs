@@ -18,16 +18,23 @@ internal sealed partial class MailboxAccess
     {
         var snapshot = await indexer.Store.ReadAsync(caller.Account, owner);
         var account = Show(indexer, owner, snapshot);
-        if (account is { AllFolders.IsNew: true } && account.Rights.Has(AccessRights.Member))
+        var isNew = account is { AllFolders.IsNew: true } && account.Rights.Has(AccessRights.Member);
+        if (isNew)
         {
             await indexer.CreateFoldersAsync(new FolderSetup(services.Folders), owner, cancellationToken);
         }
-        else if (account is null || snapshot!.Head.IsIndexed(withCounts))
+
+        if (isNew || (account is not null && !snapshot!.Head.IsIndexed(withCounts)))
         {
-            return account;
+            account = Show(indexer, owner, await indexer.UpdateAsync(caller, owner, snapshot!.Head, cancellationToken));
         }
 
-        return Show(indexer, owner, await indexer.UpdateAsync(caller, owner, snapshot!.Head, cancellationToken));
+        if (withCounts && account is not null)
+        {
+            await account.CountCopiesAsync();
+        }
+
+        return account;
     }
 
     private MailAccount? Show(EmailIndexer indexer, MailboxId owner, AccountSnapshot? snapshot)

@@ -179,6 +179,25 @@ public abstract class EmailIndexSuite(IndexNode node)
     }
 
     [Fact]
+    public async Task A_readers_counts_include_the_unread_copies_of_shared_folders_only()
+    {
+        using var box = await AddAsync(node);
+        await box.AppendAsync(Reply(1), flags: "\\Seen");
+        await box.ImapAsync(
+            $"SETACL INBOX {box.Bob.Address} lr", $"SETACL Sent {box.Bob.Address} lr", "COPY 1 Sent", "COPY 1 Archive");
+        var (client, state) = (new CachingClient(box.Bob, box.Account), await StateAsync(box.Bob, box, "Mailbox"));
+        await box.ImapAsync("SELECT Archive", "STORE 1 FLAGS ()");
+        Assert.Equal(state, await StateAsync(box.Bob, box, "Mailbox"));
+        foreach (var (flags, counts) in new[] { ("\\Seen", "1 0 1 0"), ("", "1 1 1 1"), ("\\Draft", "1 0 1 0") })
+        {
+            await box.ImapAsync("SELECT Sent", $"STORE 1 FLAGS ({flags})");
+            await client.FollowAsync("Mailbox", maxChanges: 1);
+            var folders = (await box.Bob.CallAsync("Mailbox/get", new { accountId = box.Account }))["list"]!.AsArray();
+            Assert.Equal([counts, counts], folders.Select(one => CountsOf(one!)));
+        }
+    }
+
+    [Fact]
     public async Task Lost_tombstones_cause_a_rescan_and_keep_states_valid()
     {
         using var box = await AddAsync(node);

@@ -170,10 +170,10 @@ public sealed class MailQueryTests(SqliteIndexNode node)
                 Id: new(1), UidNext: new(2), Deleted: 3, Rows: 4, Counts: new(5, 6, 7, 8),
                 LocalCounts: new(Emails: 9, UnreadEmails: 10, Threads: 11, UnreadThreads: 12), Fingerprint: 13,
                 Created: 14, Changed: 15, CountsChanged: 16, LocalCountsChanged: 17, Gone: 18, RowsChanged: 19,
-                Added: 20, Delivered: 21, Floor: 22),
+                Added: 20, Delivered: 21, Floor: 22, Mixed: 23),
         ];
         Assert.Equal(
-            string.Concat(Enumerable.Range(1, 22).Select(value => $"{value:X2}".PadRight(value <= 12 ? 8 : 16, '0'))),
+            string.Concat(Enumerable.Range(1, 23).Select(value => $"{value:X2}".PadRight(value <= 12 ? 8 : 16, '0'))),
             Convert.ToHexString(MemoryMarshal.AsBytes(folder)));
     }
 

@@ -48,6 +48,27 @@ internal readonly record struct EmailCounts(int Emails, int UnreadEmails, int Th
         UnreadThreads + (unread > 0 ? sign : 0));
 }
 
+/// <summary>What one thread adds to the counts of an <see cref="IndexedFolder"/>.</summary>
+internal readonly record struct ThreadTally(
+    FolderId Folder, int Rows, int Emails, int Unread, int LocalUnread, int Mixed)
+{
+    public const MessageAttributes ReadFlags = MessageAttributes.Seen | MessageAttributes.Draft;
+
+    /// <param name="rows">The present rows of whole threads.</param>
+    public static IEnumerable<ThreadTally> Of(IReadOnlyCollection<IndexedRow> rows)
+    {
+        var copies = rows.ToLookup(static row => row.Body, static row => row.Flags & ReadFlags);
+        return from row in rows
+               group row by (row.Folder, row.Thread) into part
+               let emails = part.ToLookup(static one => one.Body, static one => one.Flags & ReadFlags)
+               select new ThreadTally(
+                   part.Key.Folder, part.Count(), emails.Count, emails.Count(one => IsUnread(copies[one.Key])),
+                   emails.Count(IsUnread), emails.Count(one => copies[one.Key].Any(flags => flags != one.First())));
+
+        static bool IsUnread(IEnumerable<MessageAttributes> flags) => EmailKeywords.Unite(flags) == 0;
+    }
+}
+
 /// <summary>What the index knows of a folder, also after its deletion. The layout is stored.</summary>
 /// <param name="Id">The default id stands for all deleted folders that are no longer listed.</param>
 /// <param name="UidNext">With <paramref name="Deleted"/> and <paramref name="Rows"/>, it reveals new mail.</param>
@@ -57,11 +78,12 @@ internal readonly record struct EmailCounts(int Emails, int UnreadEmails, int Th
 /// <param name="Added">The MODSEQ at which the last message came, even from another folder.</param>
 /// <param name="Delivered">The MODSEQ at which the last new Email came.</param>
 /// <param name="Floor">Rows that were gone by this MODSEQ may have been deleted.</param>
+/// <param name="Mixed">The number of Emails whose copies differ in \Seen or \Draft.</param>
 [StructLayout(LayoutKind.Sequential)]
 internal record struct IndexedFolder(
     FolderId Id, Uid UidNext, int Deleted, int Rows, EmailCounts Counts, EmailCounts LocalCounts, long Fingerprint,
     long Created, long Changed, long CountsChanged, long LocalCountsChanged, long Gone, long RowsChanged,
-    long Added, long Delivered, long Floor)
+    long Added, long Delivered, long Floor, long Mixed)
 {
     public readonly bool ExistedAt(long version) => Created <= version && (Gone == 0 || Gone > version);
 

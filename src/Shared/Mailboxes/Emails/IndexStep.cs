@@ -143,9 +143,6 @@ internal sealed class IndexStep
     private static long EndOf<T>(ImmutableArray<T> list, Func<T, long> position) =>
         list.Length < IndexDelta.RowsMax ? long.MaxValue : list.Max(position);
 
-    private static bool IsUnread(IEnumerable<IndexedRow> copies) => (EmailKeywords.Unite(
-        copies.Select(static row => row.Flags)) & (MessageAttributes.Seen | MessageAttributes.Draft)) == 0;
-
     private bool IsPresent(IndexedFolder folder) => _present.ContainsKey(folder.Id);
 
     private bool IsVisible(EmailRow row) =>
@@ -199,15 +196,13 @@ internal sealed class IndexStep
     /// <summary>Adds the known threads to the counts of their folders, or subtracts them.</summary>
     private void Count(int sign)
     {
-        var unread = _live.Values.GroupBy(static row => row.Body).Where(IsUnread).Select(static email => email.Key)
-            .ToHashSet();
-        foreach (var rows in _live.Values.GroupBy(static row => (row.Folder, row.Thread)))
+        foreach (var thread in ThreadTally.Of(_live.Values))
         {
-            var emails = rows.ToLookup(static row => row.Body);
-            ref var folder = ref Folder(rows.Key.Folder);
-            folder.Rows += sign * rows.Count();
-            folder.Counts = folder.Counts.WithThread(sign, emails.Count, emails.Count(one => unread.Contains(one.Key)));
-            folder.LocalCounts = folder.LocalCounts.WithThread(sign, emails.Count, emails.Count(IsUnread));
+            ref var folder = ref Folder(thread.Folder);
+            folder.Rows += sign * thread.Rows;
+            folder.Mixed += sign * thread.Mixed;
+            folder.Counts = folder.Counts.WithThread(sign, thread.Emails, thread.Unread);
+            folder.LocalCounts = folder.LocalCounts.WithThread(sign, thread.Emails, thread.LocalUnread);
         }
     }
 

@@ -56,6 +56,13 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         $"EXISTS (SELECT 1 FROM {KeywordSql.All} WHERE lower(name) = $3) AND (more_keywords IS NOT NULL OR keywords & "
         + "(SELECT CAST(1 AS bigint) << max(id) FROM keyword WHERE mailbox = $1 AND lower(name) = $3) <> 0)";
 
+    /// <summary>$3 is \Seen and \Draft, and $4 is \Seen, which most messages have.</summary>
+    private const string MixedThreads =
+        Rows + "mailbox + 0 = $1 AND gone + 0 = 0 AND folder + 0 = ANY ($2) AND thread IN (SELECT thread + 0 "
+        + "FROM email_row a WHERE mailbox = $1 AND folder = ANY ($2) AND gone = 0 AND number > 0 AND flags & $3 <> $4 "
+        + "AND (SELECT count(*) FROM email_row b WHERE b.body = a.body AND b.thread + 0 = a.thread AND b.gone + 0 = 0 "
+        + "AND b.flags & $3 <> a.flags & $3) > 0)";
+
     /// <summary>A removed user gets no index, because the erasure may already have passed these tables.</summary>
     private const string InsertIndex =
         "INSERT INTO email_index (mailbox, version, seed, modseq, last_number, is_complete, gone_rows, folders) SELECT "
@@ -185,6 +192,9 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         return messages.Rows.Where(static found => found.Thread != 0).Select(found =>
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
     }
+
+    public ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders) => LookUpAsync(
+        MixedThreads, ReadRow, owner.Value, folders, (int)ThreadTally.ReadFlags, (int)MessageAttributes.Seen);
 
     public ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
     {
