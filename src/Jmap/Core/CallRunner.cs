@@ -86,11 +86,17 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         }
     }
 
-    private async ValueTask<(JmapCall, JmapError?)> ChooseAccountAsync(JmapCall call, JmapMethod method) =>
-        call.Arguments.Text("accountId") is not { } id
-            ? (call, JmapError.InvalidArguments("'accountId' must be the id of an account of the session."))
-        : await call.Request.FindAccountAsync(id) is not { } account ? (call, JmapError.AccountNotFound)
-        : !Capabilities[method.Capability].IsIn(account) ? (call, new("accountNotSupportedByMethod"))
-        : method.Writes && account.IsReadOnly ? (call, new("accountReadOnly"))
-        : (call with { Account = account }, null);
+    private async ValueTask<(JmapCall, JmapError?)> ChooseAccountAsync(JmapCall call, JmapMethod method)
+    {
+        if (call.Arguments.Text("accountId") is not { } id)
+        {
+            return (call, JmapError.InvalidArguments("'accountId' must be the id of an account of the session."));
+        }
+
+        var account = await call.Request.FindAccountAsync(id);
+        var error = account is null ? JmapError.AccountNotFound
+            : !Capabilities[method.Capability].IsIn(account) ? new JmapError("accountNotSupportedByMethod")
+            : method.Writes && account.IsReadOnly ? new JmapError("accountReadOnly") : null;
+        return (call with { Account = account ?? call.Account }, error);
+    }
 }
