@@ -16,7 +16,7 @@ internal sealed record ActivityHour(
     ImmutableArray<NamedCount> Events, ImmutableArray<NamedCount> Reasons, ImmutableArray<NamedCount> Connections,
     ImmutableArray<NamedCount> Refusals);
 
-/// <param name="Protocol">smtp, pop3, imap or console.</param>
+/// <param name="Protocol">smtp, pop3, imap, jmap, sieve, dav or console.</param>
 internal sealed record RecentLogin(AccountId Account, string Protocol, string Source, DateTimeOffset Time)
 {
     /// <summary>The address of the member or master user who has opened the mailbox. Null for its own user.</summary>

@@ -7,7 +7,7 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Sessions;
 
-/// <summary>Lists and ends the SMTP, POP3 and IMAP sessions of a user on all nodes.</summary>
+/// <summary>Lists and ends the mail sessions of a user on all nodes.</summary>
 internal sealed class SessionOperations(
     CallerDirectory lookup, NodeQuestions nodes, AuditLog auditLog, ISqlEngine engine)
 {
