@@ -28,7 +28,7 @@ internal sealed record ActivityView(
 
 internal sealed record RecentLoginView(
     [property: Description("Accurate to the hour")] DateTimeOffset Time,
-    [property: Description("smtp, pop3, imap or console")] string Protocol,
+    [property: Description("smtp, pop3, imap, jmap, sieve, dav or console")] string Protocol,
     [property: Description("The client's IP address")] string Source,
     [property: Description("The member or master user who opened the mailbox; null for its own user")]
     string? Person = null);

@@ -26,6 +26,6 @@ internal static class SecondFactorEndpoints
                     CancellationToken cancel) =>
                     factors.RequireAsync(caller, name, policy.Required, cancel).NoContentAsync())
             .Describe("requireSecondFactor", "Sets whether a tenant's users and administrators need one", 404)
-            .WithDescription("While it is required, IMAP, POP3 and SMTP accept only app passwords.");
+            .WithDescription("While it is required, mail and calendar clients need app passwords.");
     }
 }

@@ -12,7 +12,7 @@ internal static class SessionCommand
     {
         var address = CommandArguments.User();
         var json = JsonOption.ForObject(terminal);
-        var command = new Command("sessions", "Lists a user's SMTP, POP3 and IMAP sessions on all nodes")
+        var command = new Command("sessions", "Lists a user's mail sessions on all nodes")
         {
             address, json,
         };

@@ -15,7 +15,7 @@ internal static class SessionEndpoints
         api.MapGet("/users/{address}/sessions",
                 (string address, Caller caller, SessionOperations sessions, CancellationToken cancel) =>
                     sessions.ListAsync(caller, address, cancel).OkAsync())
-            .Describe("listSessions", "Lists a user's SMTP, POP3 and IMAP sessions on all nodes", 404);
+            .Describe("listSessions", "Lists a user's mail sessions on all nodes", 404);
         api.MapGet("/users/{address}/sessions/{id}",
                 (string address, string id, Caller caller, SessionOperations sessions, CancellationToken cancel) =>
                     sessions.FindAsync(caller, address, id, cancel).OkAsync())

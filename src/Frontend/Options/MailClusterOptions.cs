@@ -145,8 +145,8 @@ public sealed record MailClusterOptions
             Imap = reader.Section("Imap", "Mailbox access over IMAP.", ImapOptions.Read),
             Sieve = reader.Section("Sieve", "Editing Sieve filters over ManageSieve.", SieveOptions.Read),
             Accounts = reader.Section("Accounts",
-                "Password hashing, limits on failed logins, NTLM and Kerberos. These settings apply to SMTP, POP3 and "
-                + "IMAP.", LogonOptions.Read),
+                "Password hashing, limits on failed logins, NTLM and Kerberos. These settings apply to all protocols.",
+                LogonOptions.Read),
             Directories = reader.Section("Directories",
                 "Connections to the tenants' LDAP and Active Directory servers.", DirectoryOptions.Read),
             Quota = reader.Section("Quota",
