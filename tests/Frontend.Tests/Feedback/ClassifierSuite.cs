@@ -87,6 +87,10 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
 
         Assert.Matches(@"^INBOX \d+ \(junk\)", await DeliverAsync(sender, Ann, Offer));
         await AssertDeliveredAsync(Bob, "IMAP is off for the user");
+        await Node.OkAsync($"user switches {Bob} --jmap on");
+        var filed = await SendAsync(sender, Bob, Offer);
+        await Node.OkAsync($"user switches {Bob} --imap on");
+        Assert.Matches("^Junk", await FindAsync(Bob, filed));
         await AssertDeliveredAsync(forwarder, "the user only forwards");
         await AssertDeliveredAsync(redirector, "the user only forwards");
 

@@ -9,7 +9,7 @@ internal readonly record struct ProtocolUse(MailboxId Mailbox, string Protocol, 
 /// <summary>Stores when each mailbox was last opened with IMAP and with POP3, also on a host without a trace.</summary>
 internal sealed class MailboxProtocolStore(ISqlEngine engine)
 {
-    /// <summary>Not a login: IMAP is switched off for the user.</summary>
+    /// <summary>Not a login: IMAP and JMAP are switched off for the user.</summary>
     public const string ImapOff = "off";
 
     // Recent logins cover the time before the classifier was turned on, and nodes of version 0.7.0.
@@ -17,7 +17,8 @@ internal sealed class MailboxProtocolStore(ISqlEngine engine)
         "SELECT mailbox, protocol, at FROM mailbox_protocol WHERE mailbox = ANY ($1) UNION ALL "
         + "SELECT account, protocol, at FROM recent_login WHERE account = ANY ($1) AND protocol IN ('imap', 'pop3') "
         + $"UNION ALL SELECT a.id, '{ImapOff}', 0 FROM account a JOIN tenant t ON t.id = a.tenant "
-        + $"WHERE a.id = ANY ($1) AND ({SwitchSql.OfAccount} & 1) <> 0";
+        + $"WHERE a.id = ANY ($1) AND ({SwitchSql.OfAccount} & 1) <> 0 "
+        + $"AND (({SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}) & 512) <> 0";
 
     /// <summary>All nodes write in the same order, so that their transactions cannot deadlock.</summary>
     public Task AddAsync(IEnumerable<ProtocolUse> uses, CancellationToken cancellationToken) => engine.WriteAsync(
