@@ -13,7 +13,7 @@ internal sealed record ReceivedShare(
     public bool IsAvailable => Allows(Part.Kind switch
     {
         ShareKind.Mailbox => UserSwitches.None,
-        ShareKind.Folder => UserSwitches.Imap,
+        ShareKind.Folder => AllowsImap ? UserSwitches.Imap : UserSwitches.Jmap,
         _ => UserSwitches.Dav,
     });
 
