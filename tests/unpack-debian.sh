@@ -14,10 +14,13 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$work"/{lists/partial,cache/archives/partial,root}
 : >"$work/status"
 mirror=$(apt-get indextargets --no-release-info --format "\$(REPO_URI)" | awk '/\/debian\/$/ && !found++')
+mirror=${mirror:-http://deb.debian.org/debian/} # Cloud images name a file of mirrors instead.
 echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $release main" >"$work/sources.list"
 apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::Cache=$work/cache"
   -o "Dir::State::Lists=$work/lists" -o "Dir::State::status=$work/status" -o Acquire::Retries=3)
 "${apt[@]}" update
 "${apt[@]}" install -y --download-only --no-install-recommends "${@:3}"
 for package in "$work"/cache/archives/*.deb; do dpkg-deb -x "$package" "$work/root"; done
-mv "$work/root" "$folder"
+# A move between file systems can be interrupted, and the next run would take the folder for complete.
+mv "$work/root" "$folder.$$"
+mv -T "$folder.$$" "$folder"

@@ -20,6 +20,7 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
     {
         (int ann, int bob) = (shared.TakeUser(), shared.TakeUser());
         Cluster[1].Deliver(ann, Message("Quarterly figures"));
+        Cluster.WaitUntilDelivered();
         int home = Cluster.HomeOf(ann);
         Node other = Cluster[1 + (home % SharedCluster.Nodes)];
         string accounts = Example("ini").Replace("ann", Node.User(ann).Split('@')[0], StringComparison.Ordinal).Replace(
