@@ -13,8 +13,8 @@ chmod 755 "$work" # apt downloads as another user.
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work"/{lists/partial,cache/archives/partial,root}
 : >"$work/status"
-mirror=$(apt-get indextargets --no-release-info --format "\$(REPO_URI)" | awk '/\/debian\/$/ && !found++')
-mirror=${mirror:-http://deb.debian.org/debian/} # Cloud images name a file of mirrors instead.
+mirror=$(apt-get indextargets --no-release-info --format "\$(REPO_URI)" | awk '/\/debian(\.list)?\/$/ && !found++')
+: "${mirror:?apt has no Debian source.}"
 echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $release main" >"$work/sources.list"
 apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::Cache=$work/cache"
   -o "Dir::State::Lists=$work/lists" -o "Dir::State::status=$work/status" -o Acquire::Retries=3)
