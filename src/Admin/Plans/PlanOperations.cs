@@ -3,7 +3,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Pools;
 using MailCluster.Admin.Provisioning;
+using MailCluster.Admin.Switches;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Plans;
@@ -136,6 +138,8 @@ internal sealed class PlanOperations(
         if (change == DirectoryChange.Done && await store.FindAsync(empty.Name, isCounted: true, cancel) is { } saved)
         {
             await warnings.OfPlanAsync(caller, saved, cancel);
+            caller.Warn(saved.Values.Off.HasFlag(UserSwitches.Imap) && saved.Values.On.HasFlag(UserSwitches.Jmap)
+                ? SwitchOperations.JmapStaysOff : null);
             return new Provisioned<PlanView>(PlanText.View(saved), isNew);
         }
 

@@ -10,6 +10,9 @@ namespace MailCluster.Admin.Switches;
 /// <summary>Turns the <see cref="UserSwitches"/> on or off, for a user or as a tenant's default.</summary>
 internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store, ClusterUpgrade upgrade)
 {
+    public const string JmapStaysOff =
+        "The switch jmap stays off while imap is off. Turn it on for single users instead.";
+
     public Task<Outcome<SwitchesView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<SwitchesView>(async user =>
             await store.FindAsync(user.Tenant, user, cancel) is { } stored
@@ -92,7 +95,7 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
                 party != caller.Party && isOn == false
                     ? "The cluster is being upgraded, so the tenant can undo this. Repeat it after the upgrade."
                 : user is null && bit == UserSwitches.Jmap && isOn == true && !now.IsOn(UserSwitches.Imap)
-                    ? "The switch jmap stays off while imap is off. Turn it on for single users instead."
+                    ? JmapStaysOff
                 : !now.IsOffBy(party, bit) && now.IsOffBy(other, bit)
                     ? $"The switch {one.Name} stays off, because the {other.Name()} has turned it off."
                 : old.IsOffBy(other, bit) && !now.IsOffBy(other, bit)

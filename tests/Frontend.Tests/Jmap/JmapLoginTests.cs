@@ -45,6 +45,23 @@ public sealed class JmapLoginTests(JmapNode node)
     }
 
     [Theory]
+    [InlineData("pop3", false)]
+    [InlineData("jmap", true)]
+    public async Task Shared_folder_of_an_owner_without_imap_needs_the_owners_jmap(string on, bool works)
+    {
+        using var owner = await node.NewUserAsync();
+        using var reader = await node.NewUserAsync();
+        var path = $"users/{owner.Address}";
+        var share = new { kind = "folder", name = "INBOX", grantee = reader.Address };
+        await node.AdminAsync("POST", $"{path}/shares", share);
+        await node.AdminAsync("PATCH", $"{path}/switches", new { off = (string[])["imap"], on = new[] { on } });
+
+        Assert.Equal(works, (await reader.ConnectAsync()).Session["accounts"]![owner.AccountId] is not null);
+        var received = JsonNode.Parse(await node.AdminAsync("GET", $"users/{reader.Address}/received-shares"))!;
+        Assert.Equal(works, (bool)received["items"]![0]!["isAvailable"]!);
+    }
+
+    [Theory]
     [InlineData("OPTIONS", "/.well-known/jmap", JmapNode.Webmail, 204)]
     [InlineData("OPTIONS", "/jmap/upload/A1", JmapNode.Webmail, 204)]
     [InlineData("GET", "/.well-known/jmap", JmapNode.Webmail, 401)]

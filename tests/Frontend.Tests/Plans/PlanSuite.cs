@@ -209,6 +209,10 @@ public abstract class PlanSuite(SignOnNode node)
     public async Task A_size_that_leaves_no_room_for_mail_causes_a_warning(string size) =>
         Has(await node.OkAsync($"plan set {node.NewName()} {size}"), "without a unit");
 
+    [Fact]
+    public async Task A_plan_with_jmap_but_without_imap_causes_a_warning() =>
+        Has(await node.OkAsync($"plan set {node.NewName()} --off imap --on jmap"), "jmap stays off");
+
     [Theory]
     [InlineData("plan set none", "The name")]
     [InlineData("plan set a=b", "The name")]
