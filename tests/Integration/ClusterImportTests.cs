@@ -25,10 +25,11 @@ public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
         NodeCluster cluster = shared.Cluster;
         string mbox = Mbox(Messages);
 
-        // With four mailboxes, at least one is owned by a node other than the one that is asked.
+        // The imports go through the owner of the mailbox and through each other node in turn.
         foreach (int user in shared.TakeUsers(Users))
         {
-            string text = Import(cluster, 1 + (user % Nodes), user, mbox);
+            int via = cluster.HomeOf(user) + user;
+            string text = Import(cluster, 1 + (via % Nodes), user, mbox);
             Assert.Contains($"{Messages} messages", text, StringComparison.Ordinal);
             for (int node = 1; node <= Nodes; node++)
             {
@@ -41,7 +42,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
 
             Assert.Contains(
                 $" 0 messages (0 bytes) were imported, {Messages} were there already",
-                Import(cluster, 1 + ((user + 1) % Nodes), user, mbox), StringComparison.Ordinal);
+                Import(cluster, 1 + ((via + 1) % Nodes), user, mbox), StringComparison.Ordinal);
         }
 
         string metrics = string.Concat(Enumerable.Range(1, Nodes)
