@@ -29,6 +29,8 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 200 };
         ImapNode.Configure(settings);
+        settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        settings.Root["Jmap"] = JsonNode.Parse("""{ "Enabled": true, "AllowPlainHttp": true }""");
         using Node node = Node.Start(settings);
         string[] names = [.. Directory.GetFiles(Path.Combine(Programs.Root, "scenarios"), "*.json")
             .Select(file => Path.GetFileNameWithoutExtension(file))
