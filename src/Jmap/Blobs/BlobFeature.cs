@@ -26,7 +26,7 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
 
     private string SizeLimit => $"An upload can have at most {settings.MaxUploadSize} bytes.";
 
-    /// <summary>The content is hostile, and has the console's origin. No browser may show or run it.</summary>
+    /// <summary>The content is untrusted, and has the console's origin. No browser may show or run it.</summary>
     private static void Describe(HttpContext http, string name)
     {
         var (headers, disposition) = (http.Response.Headers, new ContentDispositionHeaderValue("attachment"));

@@ -22,7 +22,7 @@ internal sealed class EmailProjection
 
     /// <summary>
     /// The Emails of a call share this many further parts, which is enough for any single one. The rest is left out, so
-    /// that a few messages from a stranger cannot make a client's listing fail.
+    /// that a few messages with many parts cannot make a client's listing fail.
     /// </summary>
     private const int FurtherPartsMax = 5 * OutlineReader.PartsMax;
 

@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes.Emails;
 
 namespace MailCluster.Jmap.Queries;
 
-/// <summary>What a filter or a sort looks at. The higher the value, the more it costs.</summary>
+/// <summary>The data that a filter or a sort reads. A higher value costs more to read.</summary>
 [Flags]
 internal enum EmailFacts
 {

@@ -76,7 +76,7 @@ internal sealed class Journal(ISqlEngine engine, OpenFolders folders)
     public Task ReleaseAsync(MailboxId mailbox, string type, Snapshot snapshot, string claim) =>
         _store.TryReplaceAsync(mailbox, type, claim, snapshot.Row);
 
-    /// <summary>"used" stands apart, because Quota/changes says if nothing else has changed (RFC 9425 §4.3).</summary>
+    /// <summary>"used" is separate, because Quota/changes says if nothing else has changed (RFC 9425 §4.3).</summary>
     private static string[] DigestLine(JsonObject one) =>
     [
         one["id"].AsText()!,

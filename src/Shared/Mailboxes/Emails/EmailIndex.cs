@@ -48,7 +48,7 @@ internal readonly record struct EmailCounts(int Emails, int UnreadEmails, int Th
         UnreadThreads + (unread > 0 ? sign : 0));
 }
 
-/// <summary>What one thread adds to the counts of an <see cref="IndexedFolder"/>.</summary>
+/// <summary>One thread's share of the counts of an <see cref="IndexedFolder"/>.</summary>
 internal readonly record struct ThreadTally(
     FolderId Folder, int Rows, int Emails, int Unread, int LocalUnread, int Mixed)
 {
@@ -69,7 +69,7 @@ internal readonly record struct ThreadTally(
     }
 }
 
-/// <summary>What the index knows of a folder, also after its deletion. The layout is stored.</summary>
+/// <summary>A folder's counts and history, which are kept after its deletion. The layout is stored.</summary>
 /// <param name="Id">The default id stands for all deleted folders that are no longer listed.</param>
 /// <param name="UidNext">With <paramref name="Deleted"/> and <paramref name="Rows"/>, it reveals new mail.</param>
 /// <param name="LocalCounts">They ignore the copies in other folders, which a reader may not know.</param>
