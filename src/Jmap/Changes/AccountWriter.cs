@@ -93,6 +93,19 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
     }
 
     /// <summary>
+    /// Ends a plan for Emails that has nothing to write. The Emails were read later than the account, so another client
+    /// may have made the same change in between. The account is read again, so that the new state and the later calls
+    /// include that change. If it has a new folder, the plan has missed the Emails there, and conflicts.
+    /// </summary>
+    public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync(MailAccount planned)
+    {
+        call.ForgetAccount(planned.Owner);
+        var current = await call.OpenAccountAsync(planned.Owner);
+        return current.Folders.Any(folder => planned.Find(folder.Id) is null)
+            ? new MailboxChanged(ChangeOutcome.Conflict) : default(Permitted<MailboxChanged>);
+    }
+
+    /// <summary>
     /// If another write came in between, the old state is left out. A client in that state would otherwise go on to
     /// the new one, and never ask for that write.
     /// </summary>

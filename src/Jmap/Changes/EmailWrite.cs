@@ -62,7 +62,7 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
         var edits = Array.ConvertAll(planned, static write => write.Edit!);
         if (edits is [])
         {
-            return default;
+            return await writer.SkipCommitAsync(account);
         }
 
         if (edits.Length > 1 && edits.Sum(static e => e.Added.Length + e.Kept.Length + e.Removed.Length) > RowsMax)
