@@ -62,6 +62,18 @@ public sealed class SendmailTests : IDisposable
     }
 
     [Fact]
+    public void The_added_date_has_the_offset_of_a_western_half_hour_zone()
+    {
+        ProcessStartInfo start = Start(Programs.MailCluster, "sendmail", "root");
+        start.Environment["TZ"] = "Pacific/Marquesas";
+
+        ToolResult result = Tool.Try(start, "Subject: zone\n\nbody\n");
+
+        Assert.True(result.ExitCode == 0, result.Output);
+        Assert.Matches("\nDate: [^\r]* -0930\r\n", File.ReadAllText(Assert.Single(Directory.GetFiles(Incoming))));
+    }
+
+    [Fact]
     public void A_wrong_listener_a_stray_file_and_an_unwritable_status_neither_lose_nor_repeat_mail()
     {
         using Node node = StartNode();
