@@ -134,6 +134,19 @@ public abstract class EmailIndexSuite(IndexNode node)
     }
 
     [Fact]
+    public async Task A_query_notices_a_swapped_deleted_flag_after_hundreds_of_other_flag_changes()
+    {
+        using var box = await AddAsync(node);
+        await box.ImapAsync($"APPEND Sent {string.Join(' ', Enumerable.Range(3, 300).Select(Reply).Select(Literal))}");
+        var (first, second) = (await box.AppendAsync(Reply(1), flags: "\\Deleted"), await box.AppendAsync(Reply(2)));
+        var inbox = new { filter = new { inMailbox = "F1" } };
+        Assert.Equal([second], await box.QueryAsync(inbox));
+        await box.ImapAsync("SELECT Sent", "STORE 1:* +FLAGS (\\Seen)", "SELECT INBOX");
+        await box.ImapAsync("STORE 1 -FLAGS (\\Deleted)", "STORE 2 +FLAGS (\\Deleted)");
+        Assert.Equal([first], await box.QueryAsync(inbox));
+    }
+
+    [Fact]
     public async Task A_readers_states_hide_their_positions_and_where_new_mail_came_from()
     {
         using var box = await AddAsync(node);

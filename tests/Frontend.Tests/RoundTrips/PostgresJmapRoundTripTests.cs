@@ -78,9 +78,12 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
             answer => Assert.Empty(answer![1]!["updated"]!.AsArray())));
     }
 
-    [Fact]
-    public async Task Opening_and_flagging_do_not_wait_for_earlier_flags_to_be_indexed()
+    [Theory]
+    [InlineData("NOOP")]
+    [InlineData("STORE 1 +FLAGS (\\Deleted)")]
+    public async Task Opening_and_flagging_do_not_wait_for_earlier_flags_to_be_indexed(string command)
     {
+        await _imap.ImapAsync(command);
         await ShowAsync();
         string[] ids = [Newest];
         foreach (var keyword in (string[])["$seen", "$flagged", "work"])

@@ -40,6 +40,9 @@ internal sealed record AccountHead(
     string History, long ModSeq, long TombstoneFloor, MailboxFolders Folders,
     IReadOnlyDictionary<string, long> SortOrders, EmailIndex Index)
 {
+    /// <summary>False if it is certain that no message has got \Deleted since the index was written.</summary>
+    public required bool MayHaveNewDeleted { get; init; }
+
     /// <summary>The folders as their owner sees them.</summary>
     public ImmutableArray<AccountFolder> Tree => !field.IsDefault ? field : field = Arrange(Folders.Folders);
 
@@ -77,7 +80,8 @@ internal sealed record AccountHead(
             && (folder.Row.HighestModSeq.Value <= Index.ModSeq || HasOnlyOtherFlags(indexed, folder.Row));
 
         // The counts stay the same if one message loses \Deleted and another gets it.
-        static bool HasOnlyOtherFlags(IndexedFolder indexed, FolderRow row) =>
-            indexed.Deleted + row.Counts!.Deleted == 0 && indexed.HasRowsOf(row);
+        bool HasOnlyOtherFlags(IndexedFolder indexed, FolderRow row) =>
+            indexed.HasRowsOf(row) && indexed.Deleted == row.Counts!.Deleted
+            && (indexed.Deleted == 0 || !MayHaveNewDeleted);
     }
 }

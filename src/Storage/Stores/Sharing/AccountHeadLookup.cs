@@ -9,17 +9,28 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// <summary>The parts of a <see cref="CombinedLookup"/> that read an <see cref="AccountSnapshot"/>.</summary>
 internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
 {
+    /// <summary>
+    /// Gives 1 if a message whose flags are not indexed has \Deleted (8), or if there are too many to look at. It reads
+    /// no message if the mailbox has none with that flag.
+    /// </summary>
+    private const string MayHaveNewDeleted =
+        "CASE WHEN EXISTS (SELECT 1 FROM folder WHERE mailbox = $1 AND deleted > 0) "
+        + "AND (SELECT count(*) = 256 OR max(flags & 8) > 0 FROM (SELECT flags FROM message "
+        + "WHERE mailbox = $1 AND changed > i.modseq ORDER BY changed LIMIT 256) flagged) THEN 1 ELSE 0 END";
+
     private const string Counters =
         $"SELECT ({StoreHistory.CurrentQuery}), m.modseq, m.tombstone_floor, i.version, i.seed, i.modseq, "
-        + "i.last_number, i.is_complete, i.gone_rows, i.folders FROM mailbox m JOIN account a ON a.id = m.id "
+        + $"i.last_number, i.is_complete, i.gone_rows, i.folders, {MayHaveNewDeleted} "
+        + "FROM mailbox m JOIN account a ON a.id = m.id "
         + "LEFT JOIN email_index i ON i.mailbox = m.id WHERE m.id = $1 AND a.removed IS NULL";
 
     private readonly FolderStore.Listing _folders = new(owner, withCounts: true);
 
-    private readonly SqlLookup<(string History, long ModSeq, long Floor, EmailIndex Index)> _counters = new(
-        Counters, static row => (row.Text(0), row.Number(1), row.Number(2), ReadIndex(row)), owner.Value)
+    private readonly SqlLookup<(string, long, long, EmailIndex, bool)> _counters = new(
+        Counters, static row => (row.Text(0), row.Number(1), row.Number(2), ReadIndex(row), row.Number(10) != 0),
+        owner.Value)
     {
-        Columns = "tnnnnnnnnb",
+        Columns = "tnnnnnnnnbn",
     };
 
     private readonly SqlLookup<(string, long)> _sortOrders = new(
@@ -43,15 +54,18 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
     /// <summary>Returns null if the mailbox does not exist.</summary>
     public AccountSnapshot? Build()
     {
-        if (_folders.Build() is not { } folders || _counters.Rows is not [var (history, modSeq, floor, index)])
+        if (_folders.Build() is not { } folders
+            || _counters.Rows is not [var (history, modSeq, floor, index, mayHaveNewDeleted)])
         {
             return null;
         }
 
         var highest = folders.Folders.Select(static row => row.HighestModSeq.Value).Append(modSeq).Append(floor).Max();
-        return new(
-            new(history, highest, floor, folders, _sortOrders.Rows.ToDictionary(), index), _shares.Rows,
-            _unsubscribed.Rows);
+        var head = new AccountHead(history, highest, floor, folders, _sortOrders.Rows.ToDictionary(), index)
+        {
+            MayHaveNewDeleted = mayHaveNewDeleted,
+        };
+        return new(head, _shares.Rows, _unsubscribed.Rows);
     }
 
     private static int ReadSortOrder(byte[] digits) =>
