@@ -82,6 +82,10 @@ internal sealed class JmapServer(
         {
             problem = Problem.Unavailable;
         }
+        catch (Mailboxes.AccountGoneException)
+        {
+            problem = Problem.NotFound;
+        }
         catch (BadHttpRequestException e)
         {
             problem = new(e.StatusCode, e.Message);

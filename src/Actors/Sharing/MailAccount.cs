@@ -114,6 +114,12 @@ internal sealed class MailAccount
 
     public string MailboxState => $"{ReaderTag}_{StateAt(FolderVersion)}";
 
+    /// <summary>
+    /// A lookup has left out a message whose folder is not in this snapshot. For a reader of single folders it stays
+    /// false, because a newly shared folder changes the <see cref="Scope"/> anyway.
+    /// </summary>
+    public bool HasMissedFolder { get; private set; }
+
     /// <summary>The threads of the Emails that the request's queries have found.</summary>
     public Dictionary<BodyId, long> QueriedThreads { get; } = [];
 
@@ -238,7 +244,8 @@ internal sealed class MailAccount
 
     private async ValueTask<List<StoredEmail>> FindAsync(long[] ids, bool areThreads)
     {
-        var rows = ids.Length == 0 ? [] : await _store.FindAsync(Owner, ids, areThreads);
+        var rows = ids.Length == 0 ? [] : (await _store.FindAsync(Owner, ids, areThreads)).ToList();
+        HasMissedFolder |= _readable is null && rows.Exists(found => Find(found.Row.Folder) is null);
         List<StoredEmail> emails =
         [
             .. rows.Where(found => Find(found.Row.Folder) is { MayRead: true }).GroupBy(

@@ -43,7 +43,7 @@ internal sealed class BlobFinder(IMailStore store, MessageCache cache, BlobUploa
         if (Ids.Parse(BlobIds.Message, blobId) is { } body)
         {
             return await call.Request.TryOpenAccountAsync(call.Account.Mailbox) is { } account
-                && (await account.FindEmailsAsync([new BodyId(body)])).TryGetValue(new(body), out var email)
+                && (await call.FindEmailsAsync(account, [new(body)])).Found.TryGetValue(new(body), out var email)
                     ? Blob.Of(store.Bodies, email.Message) : null;
         }
 

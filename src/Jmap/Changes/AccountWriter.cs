@@ -39,7 +39,7 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
         if (!_hasWritten)
         {
             _before = account;
-            Failure ??= ifInState is null || ifInState == StateOf(account) ? null : JmapError.StateMismatch;
+            Failure ??= FitsIfInState(account) ? null : JmapError.StateMismatch;
         }
 
         return account;
@@ -95,13 +95,12 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
     /// <summary>
     /// Ends a plan for Emails that has nothing to write. The Emails were read later than the account, so another client
     /// may have made the same change in between. The account is read again, so that the new state and the later calls
-    /// include that change. If it has a new folder, the plan has missed the Emails there, and conflicts.
+    /// include that change. The plan conflicts if ifInState no longer holds, or if it has missed a new folder.
     /// </summary>
     public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync(MailAccount planned)
     {
-        call.ForgetAccount(planned.Owner);
-        var current = await call.OpenAccountAsync(planned.Owner);
-        return current.Folders.Any(folder => planned.Find(folder.Id) is null)
+        var current = await call.ReopenAccountAsync(planned.Owner);
+        return !FitsIfInState(current) || current.Folders.Any(folder => planned.Find(folder.Id) is null)
             ? new MailboxChanged(ChangeOutcome.Conflict) : default(Permitted<MailboxChanged>);
     }
 
@@ -126,6 +125,9 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
         var isAlone = after.ModSeq.Value - before.ModSeq.Value <= _commits.Count;
         return respond(isAlone ? StateOf(before) : null, StateOf(after));
     }
+
+    private bool FitsIfInState(MailAccount account) =>
+        ifInState is null || _hasWritten || ifInState == StateOf(account);
 
     private string StateOf(MailAccount account) => isOfMailboxes ? account.MailboxState : account.EmailState;
 }

@@ -40,13 +40,14 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             return creations.Check() ?? new("fromAccountNotFound");
         }
 
-        var source = await call.OpenAccountAsync(other.Mailbox);
+        var (source, originals) = await call.FindEmailsAsync(
+            await call.OpenAccountAsync(other.Mailbox),
+            [.. creations.Objects.Select(one => IdOf(one.Value)).OfType<BodyId>()]);
         if (fromState is not null && fromState != source.EmailState)
         {
             return JmapError.StateMismatch;
         }
 
-        var originals = await source.FindEmailsAsync(creations.Objects.Select(one => IdOf(one.Value)).OfType<BodyId>());
         var writes = Array.ConvertAll(creations.Objects, one =>
             CopyOf(call, one.Id, one.Value, originals.GetValueOrDefault(IdOf(one.Value) ?? default)));
 
@@ -123,8 +124,9 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             return;
         }
 
-        var found = await (await writer.OpenAsync()).FindEmailsAsync(
-            writes.Where(static write => write.Error is null).Select(static write => write.Id!.Value));
+        var (_, found) = await writer.Call.FindEmailsAsync(
+            await writer.OpenAsync(),
+            [.. writes.Where(static write => write.Error is null).Select(static write => write.Id!.Value)]);
         foreach (var write in writes)
         {
             creations.Report(write.Key, write is not { Error: null, Edit.Message: var message } ? write.Error

@@ -50,7 +50,7 @@ internal sealed class SnippetFeature(EmailContents contents) : JmapFeature
 
         var account = await call.OpenAccountAsync();
         var bodies = ids.Select(Ids.Email).OfType<BodyId>().Distinct().ToArray();
-        var found = await account.FindEmailsAsync(bodies);
+        var (_, found) = await call.FindEmailsAsync(account, bodies);
         var rows = bodies.Where(found.ContainsKey).Select(body => found[body].Message).ToArray();
         var (filter, list, fits) = (call.Arguments.Map("filter"), new JsonArray(), true);
         var inSubject = new Highlighter(WordsOf(filter, "subject"));

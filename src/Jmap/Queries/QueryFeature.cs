@@ -14,10 +14,13 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
     /// <summary>After more changes than this, a new query is cheaper for both sides.</summary>
     private const int ChangesMax = 5000;
 
+    /// <summary>If other clients overtake this many comparisons, the client is told to query again.</summary>
+    private const int ComparisonsMax = 3;
+
     public override IEnumerable<JmapMethod> Methods =>
     [
-        new("Email/query", Capability.Mail, call => RunAsync(call, new QueryCall(call), QueryAsync)),
-        new("Email/queryChanges", Capability.Mail, call => RunAsync(call, new QueryChangesCall(call), CompareAsync)),
+        new("Email/query", Capability.Mail, ListAsync),
+        new("Email/queryChanges", Capability.Mail, ListChangesAsync),
     ];
 
     private static async ValueTask<MethodResult> QueryAsync(QueryCall asked, EmailQuery query, EmailScan scan)
@@ -123,11 +126,42 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
         return touched;
     }
 
+    private ValueTask<MethodResult> ListAsync(JmapCall call)
+    {
+        var asked = new QueryCall(call);
+        return RunAsync(call, asked, new(call, asked), QueryAsync);
+    }
+
+    /// <summary>
+    /// The positions of added Emails are read later than the state. A change in between would shift them, and leave the
+    /// client's list in the wrong order (RFC 8620 §5.6). So they count only if the state is still the same afterwards.
+    /// </summary>
+    private async ValueTask<MethodResult> ListChangesAsync(JmapCall call)
+    {
+        for (var attempt = 1; attempt <= ComparisonsMax; attempt++)
+        {
+            var asked = new QueryChangesCall(call);
+            var query = new EmailQuery(call, asked);
+            var result = await RunAsync(call, asked, query, CompareAsync);
+            if (result.Value?["added"] is not JsonArray { Count: > 0 })
+            {
+                return result;
+            }
+
+            var current = await call.ReopenAccountAsync(call.Account.Mailbox);
+            if (query.StateOf(current) == result.Value["newQueryState"].AsText())
+            {
+                return result;
+            }
+        }
+
+        return JmapError.CannotCalculateChanges;
+    }
+
     private async ValueTask<MethodResult> RunAsync<T>(
-        JmapCall call, T asked, Func<T, EmailQuery, EmailScan, ValueTask<MethodResult>> answer)
+        JmapCall call, T asked, EmailQuery query, Func<T, EmailQuery, EmailScan, ValueTask<MethodResult>> answer)
         where T : QueryTerms
     {
-        var query = new EmailQuery(call, asked);
         if (asked.Check() is { } error)
         {
             return error;

@@ -126,9 +126,10 @@ internal sealed class SubmissionFeature(
     {
         var fields = new JsonFields(given);
         var identityId = call.Request.Resolve(fields.RequiredText("identityId"));
-        var account = await call.OpenAccountAsync(call.Account.Mailbox);
-        var email = Ids.Email(call.Request.Resolve(fields.RequiredText("emailId"))) is { } body
-            ? (await account.FindEmailsAsync([body])).GetValueOrDefault(body) : null;
+        var (account, found) = await call.FindEmailsAsync(
+            await call.OpenAccountAsync(),
+            Ids.Email(call.Request.Resolve(fields.RequiredText("emailId"))) is { } body ? [body] : []);
+        var email = found.Values.SingleOrDefault();
         var identity = (await identities.ListAsync(call.Account.Mailbox, identityId)).FirstOrDefault();
         var envelope = Envelope.Read(fields);
         Require(identity is not null, "identityId", "is not an Identity of this account");

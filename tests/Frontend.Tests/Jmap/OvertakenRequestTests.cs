@@ -30,7 +30,7 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
         await box.ImapAsync(command);
 
         var set = await CallAsync(request, "Email/set", sameChange.Replace("EMAIL", id, StringComparison.Ordinal));
-        var changes = await CallAsync(request, "Email/changes", JsonSerializer.Serialize(new { sinceState }));
+        var changes = await CallAsync(request, "Email/changes", new { sinceState });
         var inbox = await CallAsync(request, "Mailbox/get", """{"ids": ["F1"]}""");
 
         Assert.Equal([id], Texts(changes[list]));
@@ -39,37 +39,111 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
     }
 
     [Fact]
-    public async Task An_update_of_an_Email_that_was_moved_to_a_new_Mailbox_finds_it()
+    public async Task IfInState_fails_if_another_client_has_made_the_same_change()
     {
         using var box = await AddAsync(node);
         var id = await box.AppendAsync(Reply(1));
         var request = await BeginRequestAsync(box);
-        await CallAsync(request, "Mailbox/get", "{}");
-        await box.ImapAsync("CREATE Work", "MOVE 1 Work");
+        var ifInState = (await CallAsync(request, "Email/get", """{"ids": []}"""))["state"];
+        await box.ImapAsync("STORE 1 +FLAGS (\\Seen)");
 
-        var set = await CallAsync(request, "Email/set", $$"""{"update": {"{{id}}": {"keywords/$seen": true} } }""");
+        var response = await RunAsync(request, "Email/set", new { ifInState, update = MarkRead(id) });
 
-        Assert.Null(set["notUpdated"]?.ToJsonString());
-        Assert.Equal("1 0 1 0", await box.CountAsync("Work"));
+        Assert.Equal("stateMismatch", (string?)response.Arguments["type"]);
     }
 
+    [Theory]
+    [InlineData("MOVE 1:2 Work", "2 0 2 0")]
+    [InlineData("COPY 1 Work;STORE 1 +FLAGS (\\Deleted)", "1 0 1 0")]
+    public async Task An_update_finds_an_Email_that_was_moved_to_a_new_Mailbox(string commands, string counts)
+    {
+        using var box = await AddAsync(node);
+        var update = MarkRead(await box.AppendAsync(Reply(1)), await box.AppendAsync(Reply(2)));
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync(["CREATE Work", .. commands.Split(';')]);
+
+        var set = await CallAsync(request, "Email/set", new { update });
+
+        Assert.Null(set["notUpdated"]?.ToJsonString());
+        Assert.Equal(counts, await box.CountAsync("Work"));
+    }
+
+    [Theory]
+    [InlineData("Email/get", "ids", "id", "list")]
+    [InlineData("Thread/get", "ids", "threadId", "list")]
+    [InlineData("SearchSnippet/get", "emailIds", "id", "list")]
+    [InlineData("Email/parse", "blobIds", "blobId", "parsed")]
+    public async Task A_read_finds_an_Email_that_was_moved_to_a_new_Mailbox(
+        string method, string argument, string property, string result)
+    {
+        using var box = await AddAsync(node);
+        await box.AppendAsync(Reply(1));
+        var id = (string)(await box.Ann.CallAsync("Email/get"))["list"]![0]![property]!;
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("CREATE Work", "MOVE 1 Work");
+
+        var found = await CallAsync(request, method, $$"""{"{{argument}}": ["{{id}}"]}""");
+
+        Assert.Contains($"\"{id}\"", found[result]?.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Query_changes_keep_the_order_if_an_earlier_result_leaves_during_the_request()
+    {
+        using var box = await AddAsync(node);
+        await box.AppendAsync(Reply(1), day: 3);
+        var (kept, filter) = (await box.AppendAsync(Reply(2), day: 2), new { notKeyword = "$seen" });
+        var first = await box.Ann.CallAsync("Email/query", new { filter });
+        var (cached, sinceQueryState) = (Texts(first["ids"]).ToList(), first["queryState"]);
+        var oldest = await box.AppendAsync(Reply(3), day: 1);
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("STORE 1 +FLAGS (\\Seen)");
+
+        Apply(await CallAsync(request, "Email/queryChanges", new { filter, sinceQueryState }));
+        Apply(await box.Ann.CallAsync("Email/queryChanges", new { filter, sinceQueryState }));
+
+        Assert.Equal([kept, oldest], cached);
+
+        void Apply(JsonNode changes)
+        {
+            sinceQueryState = changes["newQueryState"];
+            cached.RemoveAll(Texts(changes["removed"]).Contains);
+            foreach (var added in changes["added"]!.AsArray())
+            {
+                cached.Insert((int)added!["index"]!, (string)added["id"]!);
+            }
+        }
+    }
+
+    private static Dictionary<string, JsonObject> MarkRead(params string[] ids) =>
+        ids.ToDictionary(id => id, _ => new JsonObject { ["keywords/$seen"] = true });
+
+    /// <summary>Returns a request whose first call has read the account.</summary>
     private async Task<JmapRequest> BeginRequestAsync(IndexedMailbox box)
     {
         var tenant = await node.SqlAsync("SELECT CAST(tenant AS text) FROM account WHERE id = $1", box.Number);
         var user = new SaslIdentity(new(box.Number), new(int.Parse(tenant.Single(), null)), box.Ann.Address);
-        return new(new DefaultHttpContext(), user, node.Service<AccessDependencies>(), node.Service<EmailIndexer>())
+        var request = new JmapRequest(
+            new DefaultHttpContext(), user, node.Service<AccessDependencies>(), node.Service<EmailIndexer>())
         {
             Using = [Capability.Mail],
         };
+        await CallAsync(request, "Mailbox/get", "{}");
+        return request;
     }
 
-    private async Task<JsonObject> CallAsync(JmapRequest request, string method, string json)
+    private async Task<JsonObject> CallAsync(JmapRequest request, string method, object arguments)
     {
-        var arguments = JsonNode.Parse(json)!.AsObject();
-        arguments["accountId"] = request.Primary.Id;
-        var runner = node.Service<JmapFeatures>().GetRequiredService<CallRunner>();
-        var response = Assert.Single(await runner.RunAsync(request, [new(method, arguments, "0")]));
+        var response = await RunAsync(request, method, arguments);
         Assert.True(response.Name == method, response.Arguments.ToJsonString());
         return response.Arguments;
+    }
+
+    private async Task<Invocation> RunAsync(JmapRequest request, string method, object arguments)
+    {
+        var json = JsonNode.Parse(arguments as string ?? JsonSerializer.Serialize(arguments))!.AsObject();
+        json["accountId"] = request.Primary.Id;
+        var runner = node.Service<JmapFeatures>().GetRequiredService<CallRunner>();
+        return Assert.Single(await runner.RunAsync(request, [new(method, json, "0")]));
     }
 }

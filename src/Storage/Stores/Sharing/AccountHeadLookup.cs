@@ -9,14 +9,17 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// <summary>The parts of a <see cref="CombinedLookup"/> that read an <see cref="AccountSnapshot"/>.</summary>
 internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
 {
+    /// <summary>Each request looks at this many changed messages at most. Beyond that, indexing is cheaper.</summary>
+    private const string FlaggedMax = "256";
+
     /// <summary>
     /// Gives 1 if a message whose flags are not indexed has \Deleted (8), or if there are too many to look at. It reads
     /// no message if the mailbox has none with that flag.
     /// </summary>
     private const string MayHaveNewDeleted =
         "CASE WHEN EXISTS (SELECT 1 FROM folder WHERE mailbox = $1 AND deleted > 0) "
-        + "AND (SELECT count(*) = 256 OR max(flags & 8) > 0 FROM (SELECT flags FROM message "
-        + "WHERE mailbox = $1 AND changed > i.modseq ORDER BY changed LIMIT 256) flagged) THEN 1 ELSE 0 END";
+        + $"AND (SELECT count(*) = {FlaggedMax} OR max(flags & 8) > 0 FROM (SELECT flags FROM message "
+        + $"WHERE mailbox = $1 AND changed > i.modseq ORDER BY changed LIMIT {FlaggedMax}) flagged) THEN 1 ELSE 0 END";
 
     private const string Counters =
         $"SELECT ({StoreHistory.CurrentQuery}), m.modseq, m.tombstone_floor, i.version, i.seed, i.modseq, "
