@@ -3,7 +3,6 @@ using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Mailboxes;
 using MailCluster.Messages;
 using MailCluster.Messages.Stored;
-using MailCluster.Shared;
 
 namespace MailCluster.Jmap.Blobs;
 

@@ -95,18 +95,16 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
     /// <summary>
     /// Ends a plan for Emails that has nothing to write. The Emails were read later than the account, so another client
     /// may have made the same change in between. The account is read again, so that the new state and the later calls
-    /// include that change. The plan conflicts if ifInState no longer holds, or if it has missed a new folder.
+    /// include that change. The plan conflicts if ifInState no longer holds.
     /// </summary>
-    public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync(MailAccount planned)
-    {
-        var current = await call.ReopenAccountAsync(planned.Owner);
-        return !FitsIfInState(current) || current.Folders.Any(folder => planned.Find(folder.Id) is null)
-            ? new MailboxChanged(ChangeOutcome.Conflict) : default(Permitted<MailboxChanged>);
-    }
+    public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync() =>
+        FitsIfInState(await call.ReopenAccountAsync(call.Account.Mailbox))
+            ? default(Permitted<MailboxChanged>) : new MailboxChanged(ChangeOutcome.Conflict);
 
     /// <summary>
     /// If another write came in between, the old state is left out. A client in that state would otherwise go on to
-    /// the new one, and never ask for that write.
+    /// the new one, and never ask for that write. A reader of single folders gets it only if nothing has changed,
+    /// because it would reveal whether a hidden folder was written.
     /// </summary>
     public async ValueTask<MethodResult> RespondAsync(Func<string?, string, JsonObject> respond)
     {
@@ -116,13 +114,15 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
             return Failure;
         }
 
+        var readsAll = before.Rights.Has(AccessRights.Reader);
         if (HasOnlyFlags && _commits.Count > 0 && before.EmailStateAfterFlags(_commits) is { } known)
         {
-            return respond(before.EmailState, known);
+            return respond(readsAll ? before.EmailState : null, known);
         }
 
         var after = await call.OpenAccountAsync(before.Owner, withCounts: isOfMailboxes);
-        var isAlone = after.ModSeq.Value - before.ModSeq.Value <= _commits.Count;
+        var isAlone = readsAll
+            ? after.ModSeq.Value - before.ModSeq.Value <= _commits.Count : StateOf(before) == StateOf(after);
         return respond(isAlone ? StateOf(before) : null, StateOf(after));
     }
 

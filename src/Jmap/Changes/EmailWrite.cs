@@ -58,11 +58,16 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
     {
         var found = await account.FindEmailsAsync(
             writes.Where(static write => write.Staged is null).Select(static write => write.Id).OfType<BodyId>());
+        if (account.HasMissedFolder)
+        {
+            return new MailboxChanged(ChangeOutcome.Conflict);
+        }
+
         var planned = Array.FindAll(writes, write => write.Plan(account, found));
         var edits = Array.ConvertAll(planned, static write => write.Edit!);
         if (edits is [])
         {
-            return await writer.SkipCommitAsync(account);
+            return await writer.SkipCommitAsync();
         }
 
         if (edits.Length > 1 && edits.Sum(static e => e.Added.Length + e.Kept.Length + e.Removed.Length) > RowsMax)

@@ -40,10 +40,12 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             return creations.Check() ?? new("fromAccountNotFound");
         }
 
-        var (source, originals) = await call.FindEmailsAsync(
+        var (_, originals) = await call.FindEmailsAsync(
             await call.OpenAccountAsync(other.Mailbox),
             [.. creations.Objects.Select(one => IdOf(one.Value)).OfType<BodyId>()]);
-        if (fromState is not null && fromState != source.EmailState)
+
+        // The state is read after the originals, so that it covers every change that they include.
+        if (fromState is not null && fromState != (await call.ReopenAccountAsync(other.Mailbox)).EmailState)
         {
             return JmapError.StateMismatch;
         }

@@ -17,6 +17,9 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
     /// <summary>If other clients overtake this many comparisons, the client is told to query again.</summary>
     private const int ComparisonsMax = 3;
 
+    /// <summary>A comparison is not repeated after this time, because a slow one would be overtaken again.</summary>
+    private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(10);
+
     public override IEnumerable<JmapMethod> Methods =>
     [
         new("Email/query", Capability.Mail, ListAsync),
@@ -138,7 +141,8 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
     /// </summary>
     private async ValueTask<MethodResult> ListChangesAsync(JmapCall call)
     {
-        for (var attempt = 1; attempt <= ComparisonsMax; attempt++)
+        var start = time.GetTimestamp();
+        for (var attempt = 1; attempt <= ComparisonsMax && time.GetElapsedTime(start) < RetryTime; attempt++)
         {
             var asked = new QueryChangesCall(call);
             var query = new EmailQuery(call, asked);

@@ -4,6 +4,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Jmap;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Sasl;
+using MailCluster.Testing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -115,20 +116,71 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
         }
     }
 
+    [Fact]
+    public async Task Destroying_an_Email_includes_its_copy_in_a_new_Mailbox()
+    {
+        using var box = await AddAsync(node);
+        string[] destroy = [await box.AppendAsync(Reply(1))];
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("CREATE Work", "COPY 1 Work");
+
+        await CallAsync(request, "Email/set", new { destroy });
+
+        Assert.Empty(await box.QueryAsync("{}"));
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("\\Seen", true)]
+    public async Task A_write_to_a_hidden_folder_does_not_show_in_the_old_state(string flags, bool hasOldState)
+    {
+        using var box = await AddAsync(node);
+        await box.ImapAsync($"SETACL INBOX {box.Bob.Address} lrs");
+        foreach (var command in (string[])["NOOP", $"APPEND Sent {Literal(Reply(2))}"])
+        {
+            var update = MarkRead(await box.AppendAsync(Reply(1), flags: flags));
+            var request = await BeginRequestAsync(box, box.Bob);
+            await box.ImapAsync(command);
+
+            var set = await CallAsync(request, "Email/set", new { accountId = box.Account, update });
+
+            Assert.Single(set["updated"]!.AsObject());
+            Assert.Equal(hasOldState, set["oldState"] is not null);
+        }
+    }
+
+    [Fact]
+    public async Task IfFromInState_fails_if_the_original_changes_before_it_is_read()
+    {
+        using var box = await AddAsync(node);
+        await box.ImapAsync($"SETACL INBOX {box.Bob.Address} lr");
+        var copy = new { id = await box.AppendAsync(Reply(1)), mailboxIds = new { F1 = true } };
+        var ifFromInState = (await box.Bob.CallAsync("Email/get", new { accountId = box.Account }))["state"];
+        var request = await BeginRequestAsync(box, box.Bob);
+        await box.ImapAsync("STORE 1 +FLAGS (\\Flagged)");
+
+        var response = await RunAsync(
+            request, "Email/copy", new { fromAccountId = box.Account, ifFromInState, create = new { copy } });
+
+        Assert.Equal("stateMismatch", (string?)response.Arguments["type"]);
+    }
+
     private static Dictionary<string, JsonObject> MarkRead(params string[] ids) =>
         ids.ToDictionary(id => id, _ => new JsonObject { ["keywords/$seen"] = true });
 
-    /// <summary>Returns a request whose first call has read the account.</summary>
-    private async Task<JmapRequest> BeginRequestAsync(IndexedMailbox box)
+    /// <summary>Returns a request whose first call has read Ann's account.</summary>
+    private async Task<JmapRequest> BeginRequestAsync(IndexedMailbox box, JmapClient? client = null)
     {
+        client ??= box.Ann;
         var tenant = await node.SqlAsync("SELECT CAST(tenant AS text) FROM account WHERE id = $1", box.Number);
-        var user = new SaslIdentity(new(box.Number), new(int.Parse(tenant.Single(), null)), box.Ann.Address);
+        var user = new SaslIdentity(
+            new(Ids.Account(client.AccountId)!.Value.Value), new(int.Parse(tenant.Single(), null)), client.Address);
         var request = new JmapRequest(
             new DefaultHttpContext(), user, node.Service<AccessDependencies>(), node.Service<EmailIndexer>())
         {
             Using = [Capability.Mail],
         };
-        await CallAsync(request, "Mailbox/get", "{}");
+        await CallAsync(request, "Mailbox/get", new { accountId = box.Account });
         return request;
     }
 
@@ -142,7 +194,7 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
     private async Task<Invocation> RunAsync(JmapRequest request, string method, object arguments)
     {
         var json = JsonNode.Parse(arguments as string ?? JsonSerializer.Serialize(arguments))!.AsObject();
-        json["accountId"] = request.Primary.Id;
+        json["accountId"] ??= request.Primary.Id;
         var runner = node.Service<JmapFeatures>().GetRequiredService<CallRunner>();
         return Assert.Single(await runner.RunAsync(request, [new(method, json, "0")]));
     }
