@@ -54,6 +54,9 @@ internal sealed class PushService : IAsyncDisposable
     /// <summary>The status of the next answer for a device.</summary>
     public ConcurrentDictionary<string, int> NextStatus { get; } = [];
 
+    /// <summary>The Retry-After field of the next answer for a device.</summary>
+    public ConcurrentDictionary<string, string> NextRetryAfter { get; } = [];
+
     /// <summary>The answers for a device wait for this task.</summary>
     public ConcurrentDictionary<string, Task> Delays { get; } = [];
 
@@ -79,6 +82,7 @@ internal sealed class PushService : IAsyncDisposable
         await http.Request.Body.CopyToAsync(body);
         var device = http.Request.Path.Value![1..];
         http.Response.StatusCode = NextStatus.TryRemove(device, out var status) ? status : 201;
+        http.Response.Headers.RetryAfter = NextRetryAfter.TryRemove(device, out var seconds) ? seconds : null;
         var delay = Delays.GetValueOrDefault(device, Task.CompletedTask);
         Of(device).Writer.TryWrite(
             new(http.Request.Headers.ToDictionary(one => one.Key, one => one.Value.ToString()), body.ToArray()));

@@ -23,7 +23,7 @@ public sealed class PostgresWriteTests(PostgresWriteNodes nodes) : WriteSuite(no
         using var there = await WriteNodes.ConnectAsync(owner, ann.Address, JmapNode.Password);
         Assert.True(JsonNode.DeepEquals(ann.Session["capabilities"], there.Session["capabilities"]));
         await SubscribeAsync(ann, "drain");
-        Nodes.Push.NextStatus["drain"] = 429;
+        (Nodes.Push.NextStatus["drain"], Nodes.Push.NextRetryAfter["drain"]) = (429, "3600");
         await ImportAsync(ann);
         var refused = await Nodes.Push.NextAsync("drain");
         using Events ending = await Events.OpenAsync(there), staying = await Events.OpenAsync(ann);

@@ -103,7 +103,7 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
                 "count": 2, "make": false, "name": "u{0}", "domain": "jmap-load.test", "password": "webmail-load-{0}"
               },
               "clients": [
-                { "kind": "inbound", "arrivals": { "rate": 10 } },
+                { "kind": "inbound", "arrivals": { "rate": 10 }, "inFlightMax": 5 },
                 { "kind": "jmap", "arrivals": { "rate": 10 }, "tls": 1 }
               ]
             }
