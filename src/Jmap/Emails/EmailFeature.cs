@@ -49,7 +49,7 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
                 new JsonObject { ["id"] = Ids.Of(id), ["threadId"] = Ids.Format('T', account.QueriedThreads[id]) }));
         }
 
-        (account, var found) = await call.FindEmailsAsync(account, ids);
+        var (_, found) = await call.FindEmailsAsync(account, ids);
         var emails = ids.Where(found.ContainsKey).Select(id => found[id]).ToArray();
         var list = new List<JsonObject>(emails.Length);
         await contents.ReadAsync(

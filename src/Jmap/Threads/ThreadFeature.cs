@@ -36,7 +36,7 @@ internal sealed class ThreadFeature : JmapFeature
             return JmapError.TooManyObjects(max);
         }
 
-        (account, var threads) = await call.LookUpAsync(account, current => current.FindThreadsAsync(ids));
+        var (_, threads) = await call.LookUpAsync(account, current => current.FindThreadsAsync(ids));
         return !call.Request.TryReserve(threads.Sum(static thread => thread.Count()) * BytesPerId)
             ? JmapError.ResponseTooLarge
             : get.Respond(account.ThreadState, threads.Select(static thread => new JsonObject

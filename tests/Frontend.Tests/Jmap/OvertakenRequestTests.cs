@@ -88,6 +88,22 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
         Assert.Contains($"\"{id}\"", found[result]?.ToJsonString(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Email")]
+    [InlineData("Thread")]
+    public async Task The_state_of_a_full_listing_does_not_cover_mail_that_it_lacks(string type)
+    {
+        using var box = await AddAsync(node);
+        await box.AppendAsync(Reply(1));
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("CREATE Work", "MOVE 1 Work", $"APPEND INBOX {Literal(Reply(2))}");
+
+        var all = await CallAsync(request, $"{type}/get", "{}");
+        var changes = await box.Ann.CallAsync($"{type}/changes", new { sinceState = all["state"] });
+
+        Assert.Equal(2, all["list"]!.AsArray().Count + Texts(changes["created"]).Length);
+    }
+
     [Fact]
     public async Task Query_changes_keep_the_order_if_an_earlier_result_leaves_during_the_request()
     {
