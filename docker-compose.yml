@@ -8,7 +8,7 @@
 name: mailcluster
 
 x-node: &node
-  image: mailcluster:0.8.0
+  image: mailcluster:0.9.0
   build:
     context: .
   restart: unless-stopped

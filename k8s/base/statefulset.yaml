@@ -57,7 +57,7 @@ spec:
               app.kubernetes.io/name: mailcluster
       containers:
         - name: mailcluster
-          image: mailcluster:0.8.0
+          image: mailcluster:0.9.0
           imagePullPolicy: IfNotPresent
           args: ["serve", "--config", "/etc/mailcluster/mailcluster.json"]
           ports:
