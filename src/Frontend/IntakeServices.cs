@@ -32,7 +32,6 @@ internal static class IntakeServices
         services.AddSingleton<MilterMetrics>().AddSingleton<BindingInspectors>();
         services.AddDelivery(RemoteMail.HostNameOf(options));
         services.AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions());
-        services.AddSingleton(new ClusterUpgrade(() => cluster?.Member.Owners.Table?.Nodes ?? []));
         services.AddSingleton<MoveStore>().AddSingleton(node => node.GetRequiredService<MoveStore>().HeldMailboxes);
         services.AddSingleton<SubjectSettingStore>().AddSingleton<Func<AcceptedMessage, ValueTask>>(node =>
             new SubjectRecorder(

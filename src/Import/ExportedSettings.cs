@@ -33,17 +33,6 @@ internal sealed class ExportedSettings
             && !columns.Contains(DeclaredColumn.PermanentIdName);
     }
 
-    /// <summary>Lets a cluster with nodes of 0.7.0 refuse the ids before users get row numbers instead.</summary>
-    public async Task CheckIdsAsync(AdminClient client, string tenant, CancellationToken cancellationToken)
-    {
-        if (Enumerable.Range(1, _parts).Select(Read).FirstOrDefault(ImportedIds.AreInUse) is { } part)
-        {
-            _ = await client.PostAsync(
-                $"tenants/{AdminClient.Escape(tenant)}/settings/import", new SettingsImport(part, [], DryRun: true),
-                ExportJson.Default.SettingsImport, ExportJson.Default.SettingsImportView, cancellationToken);
-        }
-    }
-
     /// <param name="request">The options of each request.</param>
     public async Task ImportAsync(
         AdminClient client, Terminal terminal, string tenant, SettingsImport request,

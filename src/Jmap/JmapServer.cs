@@ -17,16 +17,11 @@ namespace MailCluster.Jmap;
 /// <summary>Serves JMAP: authenticates each request, and passes it to its route.</summary>
 internal sealed class JmapServer(
     HttpLogins logins, JmapFeatures features, SessionResource session, ApiResource api, RequestCounts running,
-    JmapSettings settings, AccessDependencies access, EmailIndexer indexer, ClusterUpgrade upgrade, JmapMetrics metrics,
+    JmapSettings settings, AccessDependencies access, EmailIndexer indexer, JmapMetrics metrics,
     MailboxProtocols protocols)
 {
     /// <summary>Kestrel discards this much of a body beyond the limits, so the client can read the error.</summary>
     private const long DiscardedBytesMax = 256 << 20;
-
-    private static readonly Problem Upgrading = Problem.Unavailable with
-    {
-        Detail = "JMAP is available as soon as all nodes of the cluster have been upgraded.",
-    };
 
     private readonly JmapRoute[] _routes =
     [
@@ -125,8 +120,7 @@ internal sealed class JmapServer(
         // Like an IMAP user, this one can see the Junk folder.
         protocols.Note(user.Account.Mailbox, MailboxProtocols.Imap);
         var request = new JmapRequest(http, user, access, indexer);
-        return !upgrade.IsPast07 ? Upgrading
-            : http.Request.Headers.ContentEncoding.ToString() is not ("" or "identity")
+        return http.Request.Headers.ContentEncoding.ToString() is not ("" or "identity")
                 ? new(StatusCodes.Status415UnsupportedMediaType, "A request cannot be compressed.")
             : route.ConcurrencyLimit is { } limit
                 ? await running.RunAsync(user.Account, limit, () => route.ServeAsync(request, path))

@@ -45,7 +45,7 @@ internal sealed record SharedCollection(
 /// so a right that is taken away is gone at the next request on every node (invariant I11).
 /// </summary>
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
-internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore grants, ClusterUpgrade upgrade)
+internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore grants)
 {
     /// <summary>The owner's properties that a reader sees at every level, until the reader sets others.</summary>
     private static readonly string[] s_inherited =
@@ -112,8 +112,7 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
             return null;
         }
 
-        // A node of version 0.7 would reject the ETags and sync tokens of this level.
-        var manages = first.Collection.Kind == CollectionKind.Calendar && upgrade.IsPast07 && all.Any(
+        var manages = first.Collection.Kind == CollectionKind.Calendar && all.Any(
             static grant => grant.Share.Part == SharedPart.Mailbox && grant.Share.Rights.Has(AccessRights.Member));
         var level = manages ? CollectionLevel.Manage
             : rights.Has(AccessRights.Writer) ? CollectionLevel.Write

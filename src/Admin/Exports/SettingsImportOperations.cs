@@ -14,8 +14,7 @@ namespace MailCluster.Admin.Exports;
 
 /// <summary>Applies one part of an export's settings to a tenant whose users have been imported.</summary>
 internal sealed class SettingsImportOperations(
-    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder,
-    ClusterUpgrade upgrade)
+    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder)
 {
     /// <summary>No part that <see cref="SettingsExport"/> writes has more.</summary>
     private const int RowsMax = 3000;
@@ -23,9 +22,8 @@ internal sealed class SettingsImportOperations(
     public async Task<Outcome<SettingsImportView>> ImportAsync(
         Caller caller, string name, SettingsImport import, CancellationToken cancellationToken)
     {
-        if (((import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant)) ?? Check(import)
-            ?? RequireUpgrade(upgrade, RowsOf(import))
-            ?? ImportedIds.RequireUpgrade(upgrade, import.Entries)) is { } refusal)
+        var denied = import.Trust ? RequireTrust(caller) : caller.Require(Permission.ChangeTenant);
+        if ((denied ?? Check(import)) is { } refusal)
         {
             return refusal;
         }
@@ -69,23 +67,4 @@ internal sealed class SettingsImportOperations(
     /// <summary>A trusted import can add administrators, tokens and a login provider, which outlast a token.</summary>
     public static Refusal? RequireTrust(Caller caller) => caller.Require(Permission.ChangeHost)
         ?? caller.RequireLasting("import with --trust");
-
-    /// <summary>Returns null if all nodes would apply the values of these rows.</summary>
-    public static Refusal? RequireUpgrade(ClusterUpgrade cluster, List<SavedRow> rows) =>
-        !cluster.IsPast07 && rows.SelectMany(static row => row).Any(
-            static column => column.Key is "host_switches_off" or "own_storage_octets" or "own_retention_days"
-                or "domains_max" || column is ("total_octets" or "users_max", "-1"))
-            ? Refusal.Upgrading(
-                "Older nodes would ignore the host's switches and the tenant's own limits. Upgrade all nodes.")
-            : ProviderRules.RequireUpgrade(cluster, rows)
-                ?? (rows.Exists(static row => row.ContainsKey("message"))
-                    ? LockOperations.RequireUpgrade(cluster) : null)
-                ?? SwitchOperations.RequireUpgrade(cluster, SwitchedOffBy(rows));
-
-    private static List<SavedRow> RowsOf(SettingsImport import) =>
-        [.. import.Entries.SelectMany(static entry => entry.Tables.Values).SelectMany(static rows => rows)];
-
-    private static UserSwitches SwitchedOffBy(IEnumerable<SavedRow> rows) => rows
-        .Aggregate(UserSwitches.None, static (all, row) =>
-            Enum.TryParse<UserSwitches>(row.GetValueOrDefault("switches_off"), out var off) ? all | off : all);
 }

@@ -6,10 +6,7 @@ using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Languages;
 
-/// <summary>
-/// Manages the languages of users and tenants. A choice is accepted during an upgrade too, because an older node merely
-/// goes on writing English.
-/// </summary>
+/// <summary>Manages the languages of users and tenants.</summary>
 internal sealed class LanguageOperations(
     CallerDirectory lookup, LanguageStore store, SystemMail mail, MailboxQuotas quotas)
 {

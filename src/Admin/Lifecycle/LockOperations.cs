@@ -7,11 +7,8 @@ namespace MailCluster.Admin.Lifecycle;
 
 /// <summary>Sets and lifts a <see cref="HostLock"/>. The locks of a tenant and of its users are independent.</summary>
 internal sealed class LockOperations(
-    CallerDirectory lookup, HostLockStore store, ClusterUpgrade upgrade, LockedQueue queue)
+    CallerDirectory lookup, HostLockStore store, LockedQueue queue)
 {
-    public static Refusal? RequireUpgrade(ClusterUpgrade cluster) => cluster.IsPast07 ? null
-        : Refusal.Upgrading("Older nodes would ignore a lock or a termination. Upgrade all nodes.");
-
     public Task<Outcome<LockView>> FindTenantAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel)
             .RunAsync<LockView>(async tenant => View(await store.FindAsync(tenant.Id, cancel)));
@@ -71,8 +68,8 @@ internal sealed class LockOperations(
 
     private static string? MessageOf(NewLock? wanted) => wanted is null ? null : wanted.Message?.Trim() ?? "";
 
-    private Refusal? Check(NewLock? wanted) => MessageOf(wanted) is not { } text ? null
+    private static Refusal? Check(NewLock? wanted) => MessageOf(wanted) is not { } text ? null
         : text.Length > HostLockStore.MessageLengthMax || text.Any(char.IsControl)
             ? Refusal.Invalid("The message", $"Use one line of up to {HostLockStore.MessageLengthMax} characters.")
-        : RequireUpgrade(upgrade);
+        : null;
 }

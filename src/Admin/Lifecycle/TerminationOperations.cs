@@ -9,7 +9,7 @@ namespace MailCluster.Admin.Lifecycle;
 
 /// <summary>Terminates a tenant with all that it has, and undoes that.</summary>
 internal sealed class TerminationOperations(
-    CallerDirectory lookup, TerminationStore store, ClusterUpgrade upgrade, DailyUsage usage, LockedQueue queue)
+    CallerDirectory lookup, TerminationStore store, DailyUsage usage, LockedQueue queue)
 {
     /// <summary>A new order must neither get the old customer's mail nor be erased with it.</summary>
     /// <param name="name">The tenant, or the domain or user that belongs to it.</param>
@@ -25,8 +25,7 @@ internal sealed class TerminationOperations(
     /// <param name="forGood">Starts the erasure now.</param>
     public Task<Outcome<TerminationView>> TerminateAsync(
         Caller caller, string name, bool forGood, CancellationToken cancel) =>
-        lookup.Tenant(caller, Permission.ChangeHost, name, cancel)
-        .Validate(() => LockOperations.RequireUpgrade(upgrade)).RunAsync<TerminationView>(async tenant =>
+        lookup.Tenant(caller, Permission.ChangeHost, name, cancel).RunAsync<TerminationView>(async tenant =>
         {
             await usage.RecordAsync(tenant.Id, cancel);
             using var audit = caller.Audit("tenant.terminate", tenant.Id, tenant.Name)

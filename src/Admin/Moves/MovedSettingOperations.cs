@@ -13,7 +13,7 @@ namespace MailCluster.Admin.Moves;
 /// <summary>Reads and replaces settings for a move. They include secrets, so only the host may do either.</summary>
 internal sealed class MovedSettingOperations(
     CallerDirectory lookup, MovedSettingStore store, SettingsStore exported, SecretProtector secrets, AuditLog auditLog,
-    AutoResponder responder, ClusterUpgrade upgrade)
+    AutoResponder responder)
 {
     public Task<Outcome<TenantRoster>> ListAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ChangeHost, name, cancel).RunAsync<TenantRoster>(
@@ -62,12 +62,12 @@ internal sealed class MovedSettingOperations(
         return new SettingsImportView(notes);
     }
 
-    private Refusal? Check(SettingChanges request)
+    private static Refusal? Check(SettingChanges request)
     {
         List<SavedRow> rows = [.. request.Changes.SelectMany(static change => change.Rows)];
         return request.Changes.Count > SettingChanges.CountMax || rows.Exists(static row => row.ContainsValue(null!))
             ? Refusal.Invalid("The request", $"Send at most {SettingChanges.CountMax} changes, and no null in a row.")
-            : SettingsImportOperations.RequireUpgrade(upgrade, rows);
+            : null;
     }
 
     private async Task<Outcome<Target>> FindAsync(Caller caller, string kind, string name, CancellationToken cancel) =>

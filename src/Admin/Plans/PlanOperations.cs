@@ -12,7 +12,7 @@ namespace MailCluster.Admin.Plans;
 
 /// <summary>Manages plans, the named sets of the host's values that tenants and users refer to.</summary>
 internal sealed class PlanOperations(
-    CallerDirectory lookup, PlanStore store, PlanWarnings warnings, ClusterUpgrade upgrade)
+    CallerDirectory lookup, PlanStore store, PlanWarnings warnings)
 {
     /// <summary>It is not a 404, which a client would take for a missing tenant or user.</summary>
     public static Refusal Unknown(string? plan) => Refusal.Invalid("The plan", $"There is no plan {plan}.");
@@ -77,12 +77,8 @@ internal sealed class PlanOperations(
     /// <summary>Returns null if the caller can assign the plan, or if the request names none.</summary>
     public async Task<Refusal?> CheckAsync(Caller caller, string? plan, CancellationToken cancel) =>
         plan is null || PlanText.NameOf(plan) is null ? null
-        : caller.Require(Permission.ChangeHost) ?? RequireUpgrade()
+        : caller.Require(Permission.ChangeHost)
             ?? (await FindAsync(plan, isCounted: false, cancel) is null ? Unknown(plan) : null);
-
-    /// <summary>Checks the plan and the domain limit that a request gives to a tenant.</summary>
-    public async Task<Refusal?> CheckTermsAsync(Caller caller, TenantTerms terms, CancellationToken cancel) =>
-        (terms.DomainsMax is null ? null : RequireUpgrade()) ?? await CheckAsync(caller, terms.Plan, cancel);
 
     private static void Record(AuditEntry audit, PlanView? old, PlanView? now)
     {
@@ -96,9 +92,6 @@ internal sealed class PlanOperations(
             _ = audit.Set(name, old?.Sending.GetValueOrDefault(name), now?.Sending.GetValueOrDefault(name));
         }
     }
-
-    private Refusal? RequireUpgrade() => upgrade.IsPast07 ? null
-        : Refusal.Upgrading("Older nodes would ignore plans and domain limits. Upgrade all nodes.");
 
     private async Task<ServicePlan?> FindAsync(string text, bool isCounted, CancellationToken cancel) =>
         PlanText.NameOf(text) is { } name && PoolOperations.IsName(name)
@@ -117,8 +110,7 @@ internal sealed class PlanOperations(
         var empty = new ServicePlan(PlanText.NameOf(text) ?? "", default, []);
         var badName = PoolOperations.IsName(empty.Name) ? null : Refusal.Invalid(
             "The name", "Use a short name of letters, digits, \"-\", \"_\" and \".\", other than none and inherit.");
-        if ((caller.Require(Permission.ChangeHost) ?? badName ?? PlanText.Apply(empty, asked).Refusal
-            ?? RequireUpgrade()) is { } refusal)
+        if ((caller.Require(Permission.ChangeHost) ?? badName ?? PlanText.Apply(empty, asked).Refusal) is { } refusal)
         {
             return refusal;
         }

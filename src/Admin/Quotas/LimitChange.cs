@@ -10,8 +10,7 @@ namespace MailCluster.Admin.Quotas;
 /// <param name="isWhole">
 /// The request states all of the party's values, as PUT and a form do. Only a new value then overrules the tenant's.
 /// </param>
-/// <param name="hasOldNodes">Nodes of version 0.7.0 read only the host's values, so a tenant lowers those.</param>
-internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked, bool isWhole, bool hasOldNodes)
+internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked, bool isWhole)
 {
     private long? _storage;
     private long? _warning;
@@ -99,11 +98,6 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
         else if (!isNew && !isWhole && value is null && old.OfHost.Level == level)
         {
             Refusal = Refusal.Forbidden($"Only the host can remove the {Describe(old, old.OfHost)}.");
-        }
-        else if (isNew && hasOldNodes && value is not null)
-        {
-            now = old.With(Party.Host, level, value).With(party, level, null);
-            Warnings.Add("The cluster is being upgraded, so only the host can raise this limit again.");
         }
 
         var inForce = now.InForce;

@@ -20,7 +20,7 @@ internal enum QuotaLevel
 
 /// <summary>Manages the storage quota, warning level and retention time of tenants, domains and mailboxes.</summary>
 internal sealed class QuotaOperations(
-    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas, ClusterUpgrade upgrade)
+    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas)
 {
     /// <summary>The title of the refusal that asks for a confirmation.</summary>
     public const string ShorterRetention = "The retention time would be shorter";
@@ -92,7 +92,7 @@ internal sealed class QuotaOperations(
             QuotaLevel.Domain => LimitLevel.Domain,
             _ => LimitLevel.Mailbox,
         };
-        var change = new LimitChange(caller.Party, at, asked, isWhole, hasOldNodes: !upgrade.IsPast07);
+        var change = new LimitChange(caller.Party, at, asked, isWhole);
         if ((caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant)
             ?? change.Parse()) is { } refusal)
         {

@@ -15,7 +15,7 @@ internal sealed record LinkTarget(RecoveryAddress Address, RecipientVerdict.Loca
 /// <summary>Decides who can get a link, and where. The rules apply again when the link is used.</summary>
 internal sealed class LinkRules(
     CallerDirectory lookup, AdministratorStore administrators, AccountDirectory directory, RecipientRoutes routes,
-    Invitations invitations, ClusterUpgrade upgrade)
+    Invitations invitations)
 {
     public static readonly Refusal Expired = new(
         RefusalKind.NotFound, "This link is no longer valid", "It has expired or was used. Please request a new one.");
@@ -23,9 +23,7 @@ internal sealed class LinkRules(
     public static readonly Refusal NoAddress =
         Refusal.Conflict("There is no recovery address", "No recovery address has been confirmed.");
 
-    /// <summary>A node of 0.7 lacks the pages, and would treat the mail as having no origin.</summary>
-    public Refusal? RequireService() => invitations.RequireConsole() ?? (upgrade.IsPast07 ? null
-        : Refusal.Upgrading("This works once all servers have been upgraded."));
+    public Refusal? RequireService() => invitations.RequireConsole();
 
     /// <summary>Finds the caller's own login, or one that the caller manages with these permissions.</summary>
     public GuardedLookup<Invitee> Person(

@@ -21,7 +21,7 @@ namespace MailCluster.Admin.Restores;
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
-    SecretProtector secrets, ClusterUpgrade upgrade, TerminationStore terminations, ILogger<RestoreJobs> log)
+    SecretProtector secrets, TerminationStore terminations, ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -65,12 +65,6 @@ internal sealed partial class RestoreJobs(
         if (!isDryRun && revives && tenant is null && CheckNewTenant(start, denied) is { } refusal)
         {
             return refusal;
-        }
-
-        if (revives && !directory.IsSameStore
-            && ImportedIds.RequireUpgrade(upgrade, [new(start.Tenant.Settings)]) is { } upgrading)
-        {
-            return upgrading;
         }
 
         var view = new RestoreView(
@@ -134,7 +128,7 @@ internal sealed partial class RestoreJobs(
         var needsAccess = start.Mailbox is null
             ? AccessTables.Any(table => start.Tenant.Settings.GetValueOrDefault(table) is [_, ..])
             : providers.Exists(static row => row.ContainsKey("is_required"));
-        return (needsAccess ? denied : null) ?? ProviderRules.RequireUpgrade(upgrade, providers);
+        return needsAccess ? denied : null;
     }
 
     private string Explain(Exception failure)

@@ -16,7 +16,7 @@ namespace MailCluster.Admin.SingleSignOn;
 /// <summary>Manages the login providers. Without a tenant, an operation concerns the caller's own.</summary>
 internal sealed class ProviderOperations(
     CallerDirectory lookup, LoginProviderStore store, SubjectStore subjects, AdministratorStore administrators,
-    ProviderClients clients, ProviderUse use, PublicEndpoints endpoints, ClusterUpgrade upgrade)
+    ProviderClients clients, ProviderUse use, PublicEndpoints endpoints)
 {
     private static readonly Refusal s_none = new(
         RefusalKind.NotFound, "No login provider", "Single sign-on is not set up. \"mailcluster sso set\" does that.");
@@ -46,8 +46,7 @@ internal sealed class ProviderOperations(
         var (id, name) = scope.Value;
         var before = await store.FindAsync(id, cancellationToken);
         var wanted = ProviderRules.Apply(before ?? new(id, "", "") { TenantName = name }, request);
-        if ((ProviderRules.Check(wanted, clients.Guard) ?? ProviderRules.RequireUpgrade(upgrade, wanted))
-            is { } invalid)
+        if (ProviderRules.Check(wanted, clients.Guard) is { } invalid)
         {
             return invalid;
         }

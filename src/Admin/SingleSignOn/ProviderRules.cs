@@ -15,15 +15,6 @@ internal static class ProviderRules
     private const int IssuerLengthMax = 255;
     private const int TextLengthMax = 1000;
 
-    private static readonly Refusal s_upgrading = Refusal.Upgrading(
-        "Older nodes would ignore a setting of single sign-on. Upgrade all nodes.");
-
-    private static readonly string[] s_columnsAfter07 =
-    [
-        "other_issuers", "other_audiences", "allowed_clients", "access_subject_claim", "always_introspects",
-        "trusts_unverified",
-    ];
-
     /// <summary>
     /// A new issuer keeps neither the secret, which would be sent there, nor the former provider's other issuers.
     /// </summary>
@@ -49,16 +40,6 @@ internal static class ProviderRules
             TrustsUnverified = request.TrustUnverified ?? before.TrustsUnverified,
         };
     }
-
-    /// <summary>A node of 0.7.0 ignores the newer settings, and drops them when it saves the provider.</summary>
-    public static Refusal? RequireUpgrade(ClusterUpgrade upgrade, LoginProvider wanted) => upgrade.IsPast07 || wanted is
-    {
-        OtherIssuers.Text: null, OtherAudiences.Text: null, AllowedClients.Text: null, AccessSubjectClaim: null,
-        AlwaysIntrospects: false, TrustsUnverified: false,
-    } ? null : s_upgrading;
-
-    public static Refusal? RequireUpgrade(ClusterUpgrade upgrade, IEnumerable<SavedRow> imported) =>
-        upgrade.IsPast07 || !imported.Any(static row => s_columnsAfter07.Any(row.ContainsKey)) ? null : s_upgrading;
 
     public static Refusal? Check(LoginProvider wanted, GuardedHttp guard) =>
         CheckIssuer("The issuer", wanted.Issuer, wanted, guard) ?? CheckValues(wanted)

@@ -8,7 +8,7 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.Switches;
 
 /// <summary>Turns the <see cref="UserSwitches"/> on or off, for a user or as a tenant's default.</summary>
-internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store, ClusterUpgrade upgrade)
+internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store)
 {
     public const string JmapStaysOff =
         "The switch jmap stays off while imap is off. Turn it on for single users instead.";
@@ -40,18 +40,8 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
             return Refusal.From(await SetAsync(caller, tenant.Id, null, change, audit, cancel), "tenant", name);
         });
 
-    /// <summary>Returns null if all nodes know the switches.</summary>
-    public static Refusal? RequireUpgrade(ClusterUpgrade cluster, UserSwitches switches) =>
-        cluster.IsPast07 || switches < UserSwitches.Sharing ? null : Refusal.Upgrading(
-            "Older nodes would ignore the switches jmap, sharing and visible. Upgrade all nodes.");
-
-    private Refusal? Check(SwitchChange change)
+    private static Refusal? Check(SwitchChange change)
     {
-        if (RequireUpgrade(upgrade, BitsOf([.. change.On ?? [], .. change.Off ?? []])) is { } refusal)
-        {
-            return refusal;
-        }
-
         var (names, known) = (change.Names(), NamedSwitch.All.Select(static one => one.Name).ToList());
         return names.Length > 0 && names.Intersect(known).Count() == names.Length ? null
             : Refusal.Invalid("The list of switches", $"Name one or more, each once: {string.Join(", ", known)}.");
@@ -76,13 +66,11 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
                 return old;
             }
 
-            // Nodes of version 0.7.0 read only the tenant's switches.
-            var party = upgrade.IsPast07 ? caller.Party : Party.Tenant;
+            var party = caller.Party;
 
             // For a tenant, on is the default. Only an exception to its plan is stored.
             var stored = user is null && isOn == true ? null : isOn;
-            var now = old.With(caller.Party, bit, null)
-                .With(party, bit, old.Of(party).OffByDefault.HasFlag(bit) ? isOn : stored);
+            var now = old.With(party, bit, old.Of(party).OffByDefault.HasFlag(bit) ? isOn : stored);
             now = caller.IsHost && (isOn == true || !change.IsForm) ? now.Overruled(bit, stored) : now;
             audit.Set(one.Name, Text(old.Of(party).SettingOf(bit)), Text(now.Of(party).SettingOf(bit)));
             if (party == Party.Host)
@@ -92,9 +80,7 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
 
             var other = party == Party.Host ? Party.Tenant : Party.Host;
             warnings.Add(
-                party != caller.Party && isOn == false
-                    ? "The cluster is being upgraded, so the tenant can undo this. Repeat it after the upgrade."
-                : user is null && bit == UserSwitches.Jmap && isOn == true && !now.IsOn(UserSwitches.Imap)
+                user is null && bit == UserSwitches.Jmap && isOn == true && !now.IsOn(UserSwitches.Imap)
                     ? JmapStaysOff
                 : !now.IsOffBy(party, bit) && now.IsOffBy(other, bit)
                     ? $"The switch {one.Name} stays off, because the {other.Name()} has turned it off."
@@ -103,9 +89,6 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
             return now;
         }
     }
-
-    private static UserSwitches BitsOf(IReadOnlyList<string> names) => NamedSwitch.All
-        .Where(one => names.Contains(one.Name)).Aggregate(UserSwitches.None, static (bits, one) => bits | one.Bit);
 
     private static string Text(bool? isOn) => isOn is null ? "default" : isOn.Value ? "on" : "off";
 

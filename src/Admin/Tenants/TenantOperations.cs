@@ -115,7 +115,7 @@ internal sealed class TenantOperations(
     public async Task<Outcome<TenantTerms>> CheckAsync(Caller caller, TenantChange change, CancellationToken cancel)
     {
         var terms = caller.Require(Permission.ChangeHost) ?? Apply(new TenantTerms(), change);
-        return terms.IsRefused ? terms : await plans.CheckTermsAsync(caller, terms.Value, cancel) ?? terms;
+        return terms.IsRefused ? terms : await plans.CheckAsync(caller, terms.Value.Plan, cancel) ?? terms;
     }
 
     /// <summary>After a request that names a plan, tells the caller what exceeds the limits.</summary>

@@ -11,7 +11,7 @@ namespace MailCluster.Admin.Tokens;
 /// Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.
 /// </summary>
 internal sealed class TokenOperations(
-    CallerDirectory lookup, TokenStore store, ClusterUpgrade upgrade, TimeProvider time)
+    CallerDirectory lookup, TokenStore store, TimeProvider time)
 {
     public async Task<Outcome<Page<TokenView>>> ListAsync(
         Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
@@ -91,11 +91,10 @@ internal sealed class TokenOperations(
         : caller.RequireLasting("create one that expires later", wanted.Expires ?? caller.Expires)
             ?? Grant.CheckName(wanted.Name);
 
-    private Refusal? CheckScim(Role role) =>
+    private static Refusal? CheckScim(Role role) =>
         role != Role.TenantAdministrator
             ? Refusal.Invalid("The scope", "A token for SCIM needs a tenant and the role tenant-admin.")
-        : upgrade.IsPast07 ? null
-        : Refusal.Upgrading("Older nodes would refuse the token. Upgrade all nodes.");
+            : null;
 
     /// <summary>Without a tenant, the host finds its own token of this name, or else the only one.</summary>
     private async Task<Outcome<TokenRow>> FindRowAsync(

@@ -76,7 +76,7 @@ internal sealed class ImportOperations(
             {
                 ConfinedTo = caller.Tenant,
                 Owners = owners,
-                QuotasBy = quotas.PartyOf(caller),
+                QuotasBy = caller.Party,
                 SuspensionsBy = import.Export is null ? caller.Party : Party.Unrecorded,
                 OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),
                 Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),

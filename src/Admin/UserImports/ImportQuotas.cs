@@ -10,11 +10,8 @@ namespace MailCluster.Admin.UserImports;
 
 /// <summary>Keeps a tenant from using an import to give a mailbox more storage than its domain allows.</summary>
 internal sealed class ImportQuotas(
-    CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas, ClusterUpgrade upgrade)
+    CallerDirectory lookup, IQuotaStore store, MailboxQuotas quotas)
 {
-    /// <summary>Returns whose values the quotas become. Nodes of version 0.7.0 read only the host's.</summary>
-    public Party PartyOf(Caller caller) => upgrade.IsPast07 ? caller.Party : Party.Host;
-
     public async Task CheckAsync(
         Caller caller, ImmutableArray<ImportedUser> users, List<ImportNote> faults, CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ namespace MailCluster.Frontend.Edge;
 
 /// <summary>
 /// Compares this node's IMAP sessions with those of the others, and closes the idle ones that
-/// <see cref="SessionBalance"/> asks for. A node of 0.7.0 does not answer, and is left out.
+/// <see cref="SessionBalance"/> asks for. A node that does not answer is left out.
 /// </summary>
 internal sealed class SessionRebalancer(
     IdleClock clock, NodeQuestions questions, NodeStatus status, MailClusterOptions options,

@@ -37,7 +37,6 @@ internal sealed class ExportImport(
         var (owner, id) = (tenant ?? summary.Tenant, Invariant($"{summary.Started:O}"));
         var isNew = owner is not null && await client.FindAsync(
             $"tenants/{AdminClient.Escape(owner)}", TenantJson.Default.TenantView, cancellationToken) is null;
-        await (owner is null ? Task.CompletedTask : settings.CheckIdsAsync(client, owner, cancellationToken));
         var start = StartsMove && !isDryRun && owner is not null
             ? await new ClusterStart(client, root, owner, cancellationToken).BeginAsync() : null;
 

@@ -15,7 +15,7 @@ namespace MailCluster.Jmap.Push;
 /// so all others pay nothing. The states last sent are stored, and a new owner continues from them (decision 90).
 /// </summary>
 internal sealed class PushSender(
-    Subscriptions subscriptions, StateWatches watches, PushClient client, ClusterUpgrade upgrade, ISqlEngine engine,
+    Subscriptions subscriptions, StateWatches watches, PushClient client, ISqlEngine engine,
     TrialRestore trial, TimeProvider time, ILogger<PushSender> log, IShardHomes? owners = null) : IDisposable
 {
     private const int UsersPerBatch = 1000;
@@ -48,7 +48,7 @@ internal sealed class PushSender(
         _reads.Dispose();
     }
 
-    private bool IsOurs(AccountId user) => !_isStopped && !trial.IsOn && upgrade.IsPast07
+    private bool IsOurs(AccountId user) => !_isStopped && !trial.IsOn
         && (owners ?? LoneHomes.Instance).Find(ShardId.Of(user.Mailbox)).Kind == HomeKind.Here;
 
     private async Task<JobStep> FindUsersAsync(string position, CancellationToken cancellationToken)

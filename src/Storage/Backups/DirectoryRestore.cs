@@ -64,8 +64,6 @@ internal sealed class DirectoryRestore(
     /// <summary>The declared columns of the current domain's aliases, which are added after the domain.</summary>
     private ILookup<string?, SavedRow>? _aliasRows;
 
-    public bool IsSameStore => isSameStore;
-
     private DirectoryScope TenantScope =>
         DirectoryScope.OfTenant(start.Tenant.Name) with { Tenants = isSameStore ? [start.Tenant.Id] : [] };
 

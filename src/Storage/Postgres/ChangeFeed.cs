@@ -65,7 +65,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
     /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
-    /// <remarks>A topic is sent as part of the sender, with no domain. Nodes of 0.7 read that as everything.</remarks>
+    /// <remarks>A topic is sent as part of the sender, with no domain.</remarks>
     public ValueTask<int> NotifyAsync(ISqlSession session, string[] names, bool limits) => session.RunAsync(
         $"SELECT pg_notify('{DirectoryChannel}', unnest($1)) UNION ALL SELECT pg_notify('{QuotaChannel}', $2) WHERE $3",
         Array.ConvertAll(names, name => ChangeTopic.IsTopic(name) ? $"{_sender}{name} " : $"{_sender} {name}"),

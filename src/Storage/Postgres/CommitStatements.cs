@@ -155,8 +155,6 @@ internal sealed class CommitStatements : IDisposable
 
     private static (Func<bool>, NpgsqlBatchCommand)[] CountSent(CommitColumns c) =>
     [
-        (() => c.SentAccount.Count > 0, Command(SentSql.HoldSenders, List(c.SentAccount))),
-        (() => c.SentAccount.Exists(static id => id < 0), Command(SentSql.HoldTenants, List(c.SentAccount))),
         (() => c.SentAccount.Count > 0, Command(SentSql.Announce, List(c.SentAccount), List(c.SentRecipients))),
         (() => c.SentAccount.Count > 0, Command(SentSql.ReadAnnounced, List(c.SentAccount))),
         (() => c.SentAccount.Count > 0, Command(

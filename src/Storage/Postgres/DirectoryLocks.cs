@@ -7,7 +7,7 @@ namespace MailCluster.Storage.Postgres;
 
 /// <summary>
 /// The advisory locks of a <see cref="DirectoryScope"/> (decision 74). A change also shares the lock of the whole
-/// directory, which nodes of 0.7 take exclusively for all their changes.
+/// directory, which the widest changes take exclusively.
 /// </summary>
 /// <param name="Keys">In ascending order: the negative hashes of free names, and the ids of tenants.</param>
 internal sealed record DirectoryLocks(long[] Keys, bool IsAll, int FreeTenants = 0, int FreeDomains = 0)

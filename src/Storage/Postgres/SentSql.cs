@@ -10,15 +10,6 @@ internal static class SentSql
     /// <summary>Each counter takes two entries of the server's lock table, which has 64 per connection.</summary>
     public const int CountersMax = 128;
 
-    /// <summary>Takes the locks by which nodes of 0.7 order their counts, in their order: accounts first.</summary>
-    public const string HoldSenders =
-        $"SELECT FROM account WHERE id = ANY ($1) AND {HasOldNodes} ORDER BY id FOR NO KEY UPDATE";
-
-    /// <summary>A tenant's counter has a negative id. A shorter timeout would lose every turn to old nodes.</summary>
-    public const string HoldTenants =
-        "SELECT set_config('lock_timeout', '1500', true), pg_advisory_xact_lock(id) "
-        + $"FROM (SELECT id FROM unnest($1::bigint[]) id WHERE id < 0 AND {HasOldNodes} ORDER BY id) t";
-
     /// <summary>Unlike a row, a lock is visible before the commit. The second lock's key holds the number.</summary>
     public const string Announce =
         $"SELECT pg_advisory_xact_lock_shared(id), pg_advisory_xact_lock_shared({LockClass}, recipients::int) "
@@ -42,7 +33,7 @@ internal static class SentSql
         "WITH u AS (SELECT * FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[], "
         + "current_setting('mailcluster.announced')::bigint[]) u (id, now, added, hour_most, day_most, announced)), "
         + "counted AS (INSERT INTO sent_recipients AS s (account, hour, recipients) "
-        + $"SELECT id, CASE WHEN announced < 0 OR {HasOldNodes} THEN now ELSE (now << 32) + pg_backend_pid() END, "
+        + "SELECT id, CASE WHEN announced < 0 THEN now ELSE (now << 32) + pg_backend_pid() END, "
         + "added FROM u ORDER BY id "
         + "ON CONFLICT (account, hour) DO UPDATE SET recipients = s.recipients + EXCLUDED.recipients) "
         + $"SELECT CASE WHEN bool_or(room < 0) THEN refuse('MC003', '{OutboundSql.OverLimit}') "
@@ -51,10 +42,6 @@ internal static class SentSql
         + $"SELECT least(hour_most - coalesce(sum(recipients) FILTER (WHERE {OutboundSql.HourOfRow} = now), 0), "
         + "day_most - coalesce(sum(recipients), 0)) AS room FROM sent_recipients "
         + $"WHERE account = id AND hour >= now - 23 AND {OutboundSql.HourOfRow} BETWEEN now - 23 AND now) b";
-
-    /// <summary>A node that has just stopped may start again with its old version.</summary>
-    private const string HasOldNodes =
-        "EXISTS (SELECT FROM node WHERE wire_version < 5 AND (state <> 3 OR lease_until > now() - interval '1 hour'))";
 
     /// <summary>No other lock has a negative class. Two counters of one class cause at most a needless retry.</summary>
     private const string LockClass = "(-1 - abs(id % 2147483647))::int";

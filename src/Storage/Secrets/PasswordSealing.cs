@@ -105,9 +105,9 @@ internal sealed class PasswordSealing(ISqlEngine engine, SqliteMailStore? embedd
         return JobStep.More(pause: hasMoved ? default : RetryPause);
     }
 
-    /// <summary>Waits for every transaction that has a <see cref="CredentialWriter"/>, and for joining nodes.</summary>
+    /// <summary>Waits for every transaction that has a <see cref="CredentialWriter"/>.</summary>
     /// <returns>Why some node could not read sealed passwords, or null.</returns>
-    private async ValueTask<string?> LockAsync(ISqlSession session)
+    private static async ValueTask<string?> LockAsync(ISqlSession session)
     {
         if (await session.NumberAsync("SELECT is_active FROM data_key FOR UPDATE").ConfigureAwait(false) != 1
             || !session.Secrets.HasKey)
@@ -115,10 +115,7 @@ internal sealed class PasswordSealing(ISqlEngine engine, SqliteMailStore? embedd
             return "Every node needs the master key first. Set Store.MasterKeyFile, and restart the nodes.";
         }
 
-        return IsCluster && await session.ListAsync(
-            "SELECT name FROM node WHERE wire_version < 5 AND state <> 3 ORDER BY name", static row => row.Text(0))
-            .ConfigureAwait(false) is [_, ..] old
-            ? $"Upgrade these nodes first, because they cannot read sealed passwords: {string.Join(", ", old)}." : null;
+        return null;
     }
 
     private async ValueTask<bool> AdvanceAsync(ISqlSession session, SealProgress seen)

@@ -79,8 +79,8 @@ internal sealed class Passkeys(SecondFactorStore store, ConsoleKeys keys, TimePr
         new(owner.Manager, Options.Create(new IdentityPasskeyOptions { UserVerificationRequirement = "preferred" }));
 
     /// <summary>
-    /// All passkeys of a person have one user handle. The first gets the permanent id, except where a node of 0.7.0,
-    /// which expects the login's id, may still run. The login's id of an administrator is random anyway.
+    /// All passkeys of a person have one user handle. The first gets the permanent id, unless that is a row number
+    /// from before 0.8.0. The login's id of an administrator is random anyway.
     /// </summary>
     private async Task<PasskeyOwner> LoadAsync(Visit visit)
     {

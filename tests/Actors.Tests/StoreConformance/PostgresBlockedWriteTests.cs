@@ -111,24 +111,6 @@ public sealed class PostgresBlockedWriteTests() : StoreSuite(new PostgresEngine(
     }
 
     [Fact]
-    public async Task Counts_keep_the_lock_and_the_rows_of_an_old_node_while_one_runs()
-    {
-        var (now, alice) = (Time.GetUtcNow(), new AccountId((await Store.AddUserAsync()).Value));
-        await Postgres.JoinAsync("old");
-        await Postgres.ExecuteAsync("UPDATE node SET wire_version = 4 WHERE name = 'old'");
-        await using var overlap = await HeldLock.TakeAsync(
-            Postgres, $"SELECT pg_advisory_xact_lock_shared({alice.Value})");
-        await using var old = await HeldLock.TakeAsync(Postgres, "SELECT FROM account FOR NO KEY UPDATE");
-
-        var counting = Store.CommitAsync(Count(now, 1) with { User = alice });
-        await old.WaitUntilBlockingAsync(counting);
-        await old.DisposeAsync();
-
-        await AssertCommittedAsync(counting);
-        Assert.Equal(now.ToUnixTimeSeconds() / 3600, await Postgres.ExecuteAsync("SELECT hour FROM sent_recipients"));
-    }
-
-    [Fact]
     public async Task Three_nodes_together_accept_exactly_the_limit()
     {
         var now = Time.GetUtcNow();

@@ -147,27 +147,6 @@ public abstract class PartySuite(SignOnNode node, int seed)
         Has("can log in again", tenant.Output);
     }
 
-    [Fact]
-    public async Task While_an_old_node_runs_changes_go_to_the_columns_that_it_reads()
-    {
-        var (d, services) = (await node.AddTenantAsync(), node.Running.Node.Services);
-        var upgrade = new ClusterUpgrade(
-            () => [new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4)]);
-        var tenant = new Caller(
-            Role.TenantAdministrator, (await node.Running.Node.Store.Tenants.FindAsync(d, Cancelled))!.Id, "test");
-
-        await ActivatorUtilities.CreateInstance<QuotaOperations>(services, upgrade)
-            .ChangeAsync(tenant, QuotaLevel.Mailbox, $"ann@{d}", new("500", null, "30"), Cancelled);
-        await ActivatorUtilities.CreateInstance<SwitchOperations>(services, upgrade)
-            .SetUserAsync(Caller.Host, $"ann@{d}", new(Off: ["pop3"]), Cancelled);
-
-        Assert.Equal(
-            ["500 30 2"],
-            await node.SqlAsync(
-                $"SELECT storage_octets || ' ' || retention_days || ' ' || switches_off FROM account {OfAnn}", d));
-        Assert.NotNull(SettingsImportOperations.RequireUpgrade(upgrade, [new() { ["host_switches_off"] = "2" }]));
-    }
-
     private static void Has(string text, string output) => Assert.Contains(text, output, StringComparison.Ordinal);
 
     private static async Task<long?> LimitAsync(PartyClient by, string user, string what) =>

@@ -378,19 +378,6 @@ public abstract class RecoverySuite(ManagedNode node)
         Assert.True(login.Value!.Caller.IsLockedByHost);
     }
 
-    [Fact]
-    public async Task Nothing_is_sent_while_a_node_of_0_7_runs()
-    {
-        await StartAsync();
-        var rules = Create<LinkRules>(new ClusterUpgrade(
-            () => [new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4)]));
-
-        Assert.NotNull(
-            await Create<RecoveryOperations>(rules).ProposeAsync(Caller.Host, new(Ann), Home, null, Cancelled));
-        Assert.True((await Create<LoginLinks>(rules).AddAsync(Caller.Host, new(Ann), Cancelled)).IsRefused);
-        Assert.Empty(await QueuedAsync(Home));
-    }
-
     private static Requester NewBrowser() => new(new IPAddress(Interlocked.Increment(ref s_clients)), []);
 
     private static string CodeIn(string text) => text.Split("?code=")[1][..40];

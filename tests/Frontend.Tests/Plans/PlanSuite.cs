@@ -224,18 +224,6 @@ public abstract class PlanSuite(SignOnNode node)
     [InlineData("tenant usage --from 2026-02-30", "The period")]
     public Task Invalid_values_are_refused(string line, string error) => node.RefusedAsync(error, line);
 
-    [Fact]
-    public async Task Plans_are_refused_beside_older_nodes()
-    {
-        var upgrade = new ClusterUpgrade(
-            () => [new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4)]);
-        var plans = ActivatorUtilities.CreateInstance<PlanOperations>(node.Running.Node.Services, upgrade);
-
-        var outcome = await plans.ReplaceAsync(Caller.Host, "early", new(), Cancelled);
-
-        Assert.Equal(ErrorCodes.Upgrading, outcome.Refusal?.Code);
-    }
-
     private static void Has(string output, params string[] texts) =>
         Assert.All(texts, text => Assert.True(output.Contains(text, StringComparison.Ordinal), output));
 }

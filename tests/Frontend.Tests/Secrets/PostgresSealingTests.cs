@@ -61,20 +61,6 @@ public sealed class PostgresSealingTests(PostgresSealingNode node)
         Assert.NotNull((await writer).Stamp(1).Sealed);
     }
 
-    [Fact]
-    public async Task An_old_node_prevents_sealing_and_cannot_join_afterwards()
-    {
-        await Node.SqlAsync("UPDATE node SET wire_version = wire_version - 1 WHERE state <> 3");
-        await Node.RefusedAsync("Upgrade these nodes first", "passwords seal");
-        await Node.SqlAsync("UPDATE node SET wire_version = wire_version + 1 WHERE state <> 3");
-        await Node.OkAsync("passwords seal");
-
-        await using var connection = await ConnectAsync();
-        var refusal = await Assert.ThrowsAsync<PostgresException>(() => new PostgresQueries(connection, Cancelled)
-            .RunAsync("UPDATE node SET incarnation = incarnation, wire_version = 4").AsTask());
-        Assert.Contains("0.8 or newer", refusal.Message, StringComparison.Ordinal);
-    }
-
     /// <summary>Searches the text of all rows of all tables, which is what pg_dump writes.</summary>
     protected override async Task<int> CountInCopiesAsync(List<Verifier> verifiers)
     {

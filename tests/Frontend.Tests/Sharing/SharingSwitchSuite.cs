@@ -190,25 +190,6 @@ public abstract class SharingSwitchSuite(FeedbackNode node)
             StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_new_switches_are_refused_while_a_node_of_the_previous_version_runs()
-    {
-        var d = await node.AddTenantAsync();
-        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
-        var switches = ActivatorUtilities.CreateInstance<SwitchOperations>(
-            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
-
-        Assert.NotNull(await switches.SetTenantAsync(Caller.Host, d, new(Off: ["sharing"]), Cancelled));
-        Assert.NotNull(await switches.SetUserAsync(Caller.Host, $"ann@{d}", new(Off: ["visible"]), Cancelled));
-        Assert.Null(await switches.SetTenantAsync(Caller.Host, d, new(Off: ["pop3"], Default: ["sharing"]), Cancelled));
-
-        var imports = ActivatorUtilities.CreateInstance<SettingsImportOperations>(
-            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
-        var entry = new SettingsEntry(new SavedSettings { ["tenant"] = [new() { ["switches_off"] = "130" }] });
-        var imported = await imports.ImportAsync(Caller.Host, d, new SettingsImport([entry], [d]), Cancelled);
-        Assert.Equal("The cluster is being upgraded", imported.Refusal?.Title);
-    }
-
     private static string BookOf(DavClient user) => $"/dav/addressbooks/{user.Address}/tenant~directory/";
 
     /// <summary>Returns the text of the refusal, which is empty if there is none.</summary>

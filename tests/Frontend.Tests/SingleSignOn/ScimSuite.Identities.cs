@@ -169,21 +169,6 @@ public abstract partial class ScimSuite
         Assert.Equal(status == 200, (bool)(await SendAsync(200, $"GET Users/{id}"))["active"]!);
     }
 
-    [Theory]
-    [InlineData("external_id", "The cluster is being upgraded")]
-    [InlineData("display_name", null)]
-    public async Task Ids_that_a_provider_knows_are_not_imported_beside_an_old_node(string column, string? refusal)
-    {
-        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
-        var imports = ActivatorUtilities.CreateInstance<SettingsImportOperations>(
-            node.Running.Node.Services, new ClusterUpgrade(() => [old]));
-        var import = new SettingsImport(
-            [new(new() { ["account"] = [new() { ["permanent_id"] = "5", [column] = "x" }] }, _domain, "ann")], [],
-            DryRun: true);
-
-        Assert.Equal(refusal, (await imports.ImportAsync(Caller.Host, _domain, import, Cancelled)).Refusal?.Title);
-    }
-
     [Fact]
     public async Task A_returning_user_gets_her_mail_and_after_the_erasure_only_her_id()
     {

@@ -12,37 +12,7 @@ namespace MailCluster.Frontend.Tests.SingleSignOn;
 public sealed class SqliteScimTests(SqliteSignOnNode node) : ScimSuite(node);
 
 [Collection(nameof(PostgresSignOnNode))]
-public sealed class PostgresScimTests : ScimSuite
-{
-    private readonly PostgresSignOnNode _node;
-
-    public PostgresScimTests(PostgresSignOnNode node)
-        : base(node) => _node = node;
-
-    /// <summary>The row of the old node exists only inside the transaction, so the cluster never sees it.</summary>
-    [Theory]
-    [InlineData(NodeState.Up)]
-    [InlineData(NodeState.Down)]
-    public async Task Ids_stay_row_numbers_while_a_node_of_the_previous_version_runs(NodeState state)
-    {
-        var name = _node.NewName();
-        var random = await _node.Service<ISqlEngine>().WriteAsync(
-            async session =>
-            {
-                await session.RunAsync(
-                    "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-                    + "VALUES ('old', 1, '', $1, now(), '0.7.0', 4)", (int)state);
-                var domain = await session.InsertDomainAsync(name, name, DateTimeOffset.UnixEpoch);
-                await session.RunAsync("DELETE FROM node WHERE name = 'old'");
-                return await session.NumberAsync(
-                    "SELECT count(a.permanent_id) + count(t.permanent_id) FROM account a "
-                    + "JOIN tenant t ON t.id = a.tenant WHERE t.id = $1", domain.Tenant.Value);
-            },
-            TestContext.Current.CancellationToken);
-
-        Assert.Equal(state == NodeState.Down ? 2 : 0, random);
-    }
-}
+public sealed class PostgresScimTests(PostgresSignOnNode node) : ScimSuite(node);
 
 /// <summary>In the bodies, an apostrophe stands for a quotation mark, and "@D" for "@" and the domain.</summary>
 public abstract partial class ScimSuite(SignOnNode node) : IAsyncLifetime

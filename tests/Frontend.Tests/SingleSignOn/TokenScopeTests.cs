@@ -85,29 +85,4 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
             return run.Code != 0;
         }
     }
-
-    [Fact]
-    public async Task The_scope_and_the_newer_provider_settings_wait_for_the_last_old_node()
-    {
-        var d = await node.AddTenantAsync();
-        var old = new NodeRow(new(9), "old", new(1), "127.0.0.1:1", NodeState.Up, TimeSpan.Zero, "0.7.0", 4);
-        var (providers, plain) = (Create<ProviderOperations>(), new ProviderRequest("https://id.far.test", "console"));
-        var entry = new SettingsEntry(new SavedSettings { ["login_provider"] = [new() { ["allowed_clients"] = "a" }] });
-        var removed = new BackupStart("", 1, new(0, $"removed.{d}", entry.Tables, []), null, 0);
-
-        Refusal?[] refusals =
-        [
-            (await Create<RestoreJobs>().BeginAsync(Caller.Host, "b", removed, true, false, Cancelled)).Refusal,
-            (await Create<TokenOperations>().AddAsync(Caller.Host, new("scim", d, "scim"), Cancelled)).Refusal,
-            (await providers.SetAsync(Caller.Host, d, plain with { AllowedClients = ["a"] }, Cancelled)).Refusal,
-            (await Create<SettingsImportOperations>().ImportAsync(Caller.Host, d, new([entry], [d]), Cancelled))
-                .Refusal,
-        ];
-
-        Assert.All(refusals, refusal => Assert.Equal("The cluster is being upgraded", refusal?.Title));
-        Assert.Null((await providers.SetAsync(Caller.Host, d, plain, Cancelled)).Refusal);
-
-        T Create<T>() =>
-            ActivatorUtilities.CreateInstance<T>(node.Running.Node.Services, new ClusterUpgrade(() => [old]));
-    }
 }

@@ -119,8 +119,7 @@ internal sealed class FolderSubscriptions : IDisposable
             var owner = OwnerOf(mailbox);
             var isInDoubt = owner.Epoch != subscription.Epoch || !IsNotifiedOf(mailbox);
             subscription.Epoch = owner.Epoch;
-            if (isRenewal && !isInDoubt && owner.Kind == HomeKind.There && owner.Peer == subscription.Owner
-                && WatchRenewals.AreReadBy(_relay, owner.Peer))
+            if (isRenewal && !isInDoubt && owner.Kind == HomeKind.There && owner.Peer == subscription.Owner)
             {
                 renewals.Add((owner.Peer, new() { Mailbox = mailbox.Value, NotifiedModseq = subscription.Modseq }));
             }

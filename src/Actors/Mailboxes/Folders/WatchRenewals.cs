@@ -13,13 +13,8 @@ namespace MailCluster.Actors.Mailboxes.Folders;
 /// </summary>
 internal static class WatchRenewals
 {
-    private const int WireVersion = 5;
-
     /// <summary>The renewals in one message, which then takes at most 22 KB.</summary>
     private const int RenewalsMax = 1000;
-
-    public static bool AreReadBy(EntityRelay relay, NodePeer owner) =>
-        relay.Owners.Nodes.Any(node => node.Peer == owner && node.WireVersion >= WireVersion);
 
     public static void Send(EntityRelay relay, NodePeer owner, IEnumerable<WatchMailbox> renewals)
     {

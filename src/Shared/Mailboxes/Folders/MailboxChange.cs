@@ -195,7 +195,7 @@ public sealed record MailboxChanged(
     /// </summary>
     internal ImmutableArray<ChangePart> Parts { get; init; } = [];
 
-    /// <summary>True if subscriptions were made along with new folders. An owner of version 0.7 makes none.</summary>
+    /// <summary>True if subscriptions were made along with new folders.</summary>
     internal bool HasSubscribed { get; init; }
 
     /// <summary>
