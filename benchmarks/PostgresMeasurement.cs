@@ -60,7 +60,7 @@ internal static class PostgresMeasurement
         await using var source = NpgsqlDataSource.Create(connection);
         await using var join = source.CreateCommand(
             "WITH joined AS (INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ('a', nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', '', 5) "
+            + "VALUES ('a', nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', '', 6) "
             + "RETURNING id, incarnation) SELECT id, incarnation FROM joined");
         NodePeer node;
         await using (var row = await join.ExecuteReaderAsync())

@@ -66,6 +66,7 @@ using MailCluster.Admin.Switches;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Tokens;
 using MailCluster.Admin.Trace;
+using MailCluster.Admin.Upgrades;
 using MailCluster.Admin.Uploads;
 using MailCluster.Admin.Usage;
 using MailCluster.Admin.UserImports;
@@ -225,6 +226,7 @@ internal static class AdminFeatures
             () => TraceJson.Default, TraceCommand.AddTo),
         new([typeof(BodyOperations)], BodyEndpoints.Map, () => BodyJson.Default, null),
         new([typeof(ClusterOperations)], ClusterEndpoints.Map, () => ClusterJson.Default, ClusterCommand.AddTo),
+        new([typeof(UpgradeOperations)], UpgradeEndpoints.Map, () => UpgradeJson.Default, UpgradeCommand.AddTo),
         new([typeof(JobOperations)], JobEndpoints.Map, () => JobJson.Default, JobCommand.AddTo),
         new([typeof(ReloadOperations)], ReloadEndpoints.Map, () => ReloadJson.Default, ReloadCommand.AddTo),
     ];

@@ -117,7 +117,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         CancellationToken cancellationToken)
     {
         var database = await PostgresDatabase.OpenAsync(
-            options.ConnectionString, time, loggers, cancellationToken);
+            options.ConnectionString, migrates: true, time, loggers, cancellationToken, options.BeforeMigration);
         var history = await PostgresHistory.CheckAsync(
             database, options.Name, options.DataDirectory, loggers, cancellationToken);
         var store = new PostgresClusterStore(

@@ -1,6 +1,7 @@
 using System.Net;
 using MailCluster.Actors.Cluster;
 using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Cluster;
 
@@ -29,4 +30,6 @@ internal sealed record ClusterNodeOptions
 
     /// <summary>Receives the membership before the node joins. It can still be read after a failed start.</summary>
     public Action<ClusterMember>? OnJoining { get; init; }
+
+    public MigrationGuard BeforeMigration { get; init; } = static (_, _) => ValueTask.CompletedTask;
 }

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.IO;
 using Akka.Remote.Transport.DotNetty;
 using MailCluster.Remote.Certificates;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Cluster;
 
@@ -20,20 +21,24 @@ internal sealed class LinkCredentials : IDisposable
     private sealed record Loaded(
         X509Certificate2 Own, X509Certificate2Collection Between, X509Certificate2Collection Authorities);
 
-    public LinkCredentials(LinkTlsFiles files, LinkDependencies around)
+    public LinkCredentials(LinkTlsFiles files, TimeProvider time, ILogger log)
     {
         _files = files;
-        _time = around.Time;
+        _time = time;
         _loaded = new(
             [files.CertificateFile, files.KeyFile, files.CaFile], Load, _time,
-            () => LinkLog.CertificateReloaded(around.Log, files.CertificateFile),
-            problem => LinkLog.CertificateBroken(around.Log, problem));
+            () => LinkLog.CertificateReloaded(log, files.CertificateFile),
+            problem => LinkLog.CertificateBroken(log, problem));
     }
 
     /// <summary>The certificate that new links present.</summary>
     public X509Certificate2 Own => _loaded.Value.Own;
 
     public CertificateInUse InUse => CertificateInUse.Of(_files.CertificateFile, Own);
+
+    /// <exception cref="CertificateException">A node could not start with these files.</exception>
+    public static void Check(LinkTlsFiles files, TimeProvider time) =>
+        new LinkCredentials(files, time, NullLogger.Instance).Dispose();
 
     public void Dispose() => _loaded.Dispose();
 

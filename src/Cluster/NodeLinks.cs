@@ -31,7 +31,7 @@ internal sealed class NodeLinks : IClusterTransport, IAsyncDisposable
     public NodeLinks(LinkOptions options, TimeProvider time, IMeterFactory meters, ILogger<NodeLinks> log)
     {
         _around = new(options, time, new LinkMetrics(meters), log, new LinkTable());
-        _credentials = options.Tls is { } files ? new LinkCredentials(files, _around) : null;
+        _credentials = options.Tls is { } files ? new LinkCredentials(files, time, log) : null;
     }
 
     /// <summary>The certificate that links use; empty without TLS.</summary>

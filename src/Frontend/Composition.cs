@@ -19,10 +19,12 @@ using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Upgrades;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Upgrades;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace MailCluster.Frontend;
@@ -38,7 +40,8 @@ internal static class Composition
     /// </summary>
     /// <param name="onJoining">See <see cref="ClusterNodeOptions.OnJoining"/>.</param>
     public static async Task<Node> OpenAsync(
-        MailClusterOptions options, Stream logOutput, TimeProvider time, Action<ClusterMember>? onJoining = null)
+        MailClusterOptions options, Stream logOutput, TimeProvider time, Action<ClusterMember>? onJoining = null,
+        StartupHealth? health = null)
     {
         ProcessHeaps.LimitArenas();
         var foundation = Foundation.Make(options.Log, logOutput, time);
@@ -49,17 +52,18 @@ internal static class Composition
         try
         {
             foundation.Export(options.Telemetry, options.Node.Name);
+            MigrationGuard check = (session, schema) => new StartCheck(options, time).RunAsync(session, schema, health);
             var cluster = options.Store.Kind == StoreKind.PostgreSql
                 ? await ClusterNode.JoinAsync(
-                    ClusterOptionsOf(options) with { OnJoining = onJoining }, foundation.Loggers, foundation.Meters,
-                    time, CancellationToken.None)
+                    ClusterOptionsOf(options) with { OnJoining = onJoining, BeforeMigration = check },
+                    foundation.Loggers, foundation.Meters, time, CancellationToken.None)
                 : null;
             IMailStore store = cluster is null
                 ? await SqliteMailStore.OpenAsync(
                     new SqliteStoreOptions
                     {
                         DataDirectory = options.Node.DataDirectory, Removed = options.Quota.Removed,
-                        RunsOwnJobs = false,
+                        RunsOwnJobs = false, BeforeMigration = check,
                     },
                     time, foundation.Loggers, foundation.Meters)
                 : cluster.Mail;
@@ -169,6 +173,7 @@ internal static class Composition
         services.AddAcme(options);
         services.AddDiscovery(options);
         AddJobs(services, options, store);
+        services.AddUpgrade(options);
         services.AddManagement(options);
         services.AddSingleton<IResourceShortage>(provider => provider.GetRequiredService<ResourceWatch>());
         services.AddSingleton(options.Accounts).AddAdmin(options.Http.AdminTokenFile);

@@ -96,6 +96,7 @@ internal sealed class Node(
         _ = app.Services.GetRequiredService<MailCluster.Admin.Recovery.RecoveryMetrics>();
         _ = app.Services.GetRequiredService<DirectoryMetrics>();
         _ = app.Services.GetRequiredService<ProviderMetrics>();
+        _ = app.Services.GetRequiredService<UpgradeGate>();
         if (cluster is null)
         {
             // A single node never creates the cluster metrics, so create them here.
@@ -143,6 +144,7 @@ internal sealed class Node(
 
     private async Task ReadDirectoryAsync(CancellationToken cancellationToken)
     {
+        _ = await app.Services.GetRequiredService<UpgradeGate>().IsOpenAsync(cancellationToken);
         await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
         await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
         await app.Services.GetRequiredService<ProviderUse>().LoadAsync(cancellationToken);

@@ -165,13 +165,26 @@ internal static class RemoteMail
         var tenants = new Dictionary<string, TenantId>();
         foreach (var name in routes.Select(static route => route.Tenant).OfType<string>().Distinct())
         {
-            tenants[name] = (await store.FindAsync(name, CancellationToken.None))?.Id
-                ?? throw new StoreOpenException(
-                    $"Outbound:Routes refers to the tenant \"{name}\", which does not exist. Correct or remove that "
-                    + "route.");
+            tenants[name] = (await store.FindAsync(name, CancellationToken.None))?.Id ?? throw UnknownTenant(name);
         }
 
         return tenants;
+    }
+
+    public static StoreOpenException UnknownTenant(string name) => new(
+        $"Outbound:Routes refers to the tenant \"{name}\", which does not exist. Correct or remove that route.");
+
+    /// <summary>Throws if a node could not read one of the files that the settings name.</summary>
+    public static void CheckFiles(RemoteMailOptions mail)
+    {
+        _ = Authorities(mail.AuthorityFile);
+        foreach (var route in mail.Routes.Where(static route => route.User is not null))
+        {
+            if (TokensOf(route) is null)
+            {
+                _ = PasswordOf(route);
+            }
+        }
     }
 
     /// <param name="running">

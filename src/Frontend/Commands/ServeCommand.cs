@@ -139,7 +139,7 @@ internal static class ServeCommand
             {
                 await using var health = new StartupHealth(options, TimeProvider.System);
                 node = await Composition.OpenAsync(
-                    options, Console.OpenStandardOutput(), new AlignedClock(), joining => member = joining);
+                    options, Console.OpenStandardOutput(), new AlignedClock(), joining => member = joining, health);
                 await PrepareAndStartAsync(node, health, terminal, request, loaded, cancellationToken);
                 isStarted = true;
                 return node;

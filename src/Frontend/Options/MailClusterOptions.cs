@@ -4,6 +4,7 @@ using System.Net;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Audit;
+using MailCluster.Admin.Upgrades;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Webhooks;
 
@@ -56,6 +57,8 @@ public sealed record MailClusterOptions
     public required BackPressureOptions BackPressure { get; init; }
 
     public required ClusterOptions Cluster { get; init; }
+
+    internal UpgradeSettings Upgrade { get; init; } = UpgradeSettings.Default;
 
     public required HttpOptions Http { get; init; }
 
@@ -167,6 +170,7 @@ public sealed record MailClusterOptions
                 + "connections.", BackPressureOptions.Read),
             Cluster = reader.Section("Cluster",
                 "Running several nodes on one PostgreSQL database.", ClusterOptions.Read),
+            Upgrade = reader.Section("Upgrade", "Upgrades. Use the same settings on all nodes.", UpgradeOptions.Read),
             Http = reader.Section("Http",
                 "The HTTP endpoint for metrics, health checks and the admin "
                 + "API.", section => HttpOptions.Read(section, node.DataDirectory)),

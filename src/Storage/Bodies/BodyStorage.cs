@@ -146,7 +146,7 @@ internal sealed class BodyStorage : IDisposable
         Bucket?.Objects.Dispose();
     }
 
-    private static IObjectStore Open(ObjectStoreOptions options)
+    public static IObjectStore Open(ObjectStoreOptions options)
     {
         try
         {

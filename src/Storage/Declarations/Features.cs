@@ -21,7 +21,7 @@ internal static class Features
     [
         // The store and the cluster.
         "schema_version", "id_block", "commit_token", "history", "store_rollback", "write_receipt", "cluster_version",
-        "node", "node_answer", "shard", "job", "restore_job",
+        "node", "node_answer", "shard", "job", "restore_job", "schema_pending", "upgrade_clock", "store_value",
 
         // Bodies and their indexes. They are deleted when no message refers to them.
         "body", "body_chunk", "body_tail", "body_store", "body_walk", "staged", "unreferenced", "sealed_frame",

@@ -1,4 +1,5 @@
 using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Storage.Inspection;
@@ -42,7 +43,9 @@ internal sealed class PostgresInspection : StoreInspection
         };
         try
         {
-            inspection.Version = await inspection.ReadAsync(ReadVersionAsync, cancellationToken).ConfigureAwait(false);
+            inspection.Schema = await inspection.ReadAsync(
+                static session => SchemaState.ReadAsync(session, isSqlite: false), cancellationToken)
+                .ConfigureAwait(false);
             return inspection;
         }
         catch
@@ -105,8 +108,4 @@ internal sealed class PostgresInspection : StoreInspection
     }
 
     public override ValueTask DisposeAsync() => _source.DisposeAsync();
-
-    private static async ValueTask<long> ReadVersionAsync(ISqlSession session) =>
-        await session.NumberAsync("SELECT count(to_regclass('schema_version'))").ConfigureAwait(false) == 0 ? 0
-            : await session.NumberAsync("SELECT max(version)::bigint FROM schema_version").ConfigureAwait(false) ?? 0;
 }

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.History;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace MailCluster.Storage.Inspection;
@@ -44,8 +45,7 @@ internal sealed class SqliteInspection : StoreInspection
             {
                 Description = $"SQLite {file}",
                 NewestVersion = Migrator.NewestVersion,
-                Version = database.Scalar("SELECT count(*) FROM sqlite_master") == 0
-                    ? 0 : database.Scalar("SELECT coalesce(max(version), 0) FROM schema_version"),
+                Schema = SqliteSqlEngine.Completed(SchemaState.ReadAsync(new SqliteQueries(database), isSqlite: true)),
                 ReusableBytes = freeList.Octets,
             };
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Inspection;
 
@@ -30,7 +31,9 @@ internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
     public required int NewestVersion { get; init; }
 
     /// <summary>The store's schema version, or 0 if no node has created the tables yet.</summary>
-    public long Version { get; protected set; }
+    public long Version => Schema.VersionFor(NewestVersion);
+
+    public SchemaState Schema { get; protected set; }
 
     /// <summary>Warnings about server settings that can lose mail, one sentence each.</summary>
     public ImmutableArray<string> Advice { get; init; } = [];

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net.Sockets;
+using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -77,7 +78,7 @@ public sealed class PostgresDatabase
     /// </param>
     internal static async Task<PostgresDatabase> OpenAsync(
         string connectionString, bool migrates, TimeProvider time, ILoggerFactory log,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, MigrationGuard? guard = null)
     {
         var connection = ConnectionText.Parse(connectionString);
         var logger = log.CreateLogger("MailCluster.Store");
@@ -105,7 +106,7 @@ public sealed class PostgresDatabase
             {
                 try
                 {
-                    await database.InspectAsync(opened, migrates, time, logger, cancellationToken)
+                    await database.InspectAsync(opened, migrates, guard, time, logger, cancellationToken)
                         .ConfigureAwait(false);
                     break;
                 }
@@ -250,7 +251,8 @@ public sealed class PostgresDatabase
         };
 
     private async Task InspectAsync(
-        NpgsqlConnection connection, bool migrates, TimeProvider time, ILogger log, CancellationToken cancellationToken)
+        NpgsqlConnection connection, bool migrates, MigrationGuard? guard, TimeProvider time, ILogger log,
+        CancellationToken cancellationToken)
     {
         await using (var command = new NpgsqlCommand(
             "SELECT current_setting('server_version_num')::int, current_setting('server_encoding'), "
@@ -284,7 +286,7 @@ public sealed class PostgresDatabase
             return;
         }
 
-        Migrations = await new PostgresMigrator(connection, Place, time.GetUtcNow(), log)
+        Migrations = await new PostgresMigrator(connection, Place, time.GetUtcNow(), log, guard)
             .RunAsync(MigrationScript.ReadAll(), cancellationToken).ConfigureAwait(false);
         _schema = await Sql.ScalarAsync<string>(
             connection, "SELECT quote_ident(nspname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "

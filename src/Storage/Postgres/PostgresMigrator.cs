@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
@@ -9,18 +10,14 @@ namespace MailCluster.Storage.Postgres;
 /// Applies the pending SQL migrations in order: those up to version 0.7.0 in one transaction, and each later one as an
 /// <see cref="OnlineMigration"/>. Nodes that start at the same time wait for each other.
 /// </summary>
-internal sealed class PostgresMigrator(NpgsqlConnection connection, string place, DateTimeOffset now, ILogger log)
+internal sealed class PostgresMigrator(
+    NpgsqlConnection connection, string place, DateTimeOffset now, ILogger log, MigrationGuard? guard = null)
 {
     /// <summary>The keys of the migration lock. The first is one higher than that of the node locks.</summary>
     private const string LockKeys = "1296651592, 1";
 
     /// <summary>The migration that created the node table.</summary>
     private const int FirstWithNodes = 5;
-
-    /// <summary>Nodes before 0.7.0, which has wire version 4, cannot run beside this version.</summary>
-    private const string ListOldNodes =
-        "SELECT string_agg(name || ' (' || version || ')', ', ' ORDER BY name) FROM node "
-        + "WHERE wire_version < 4 AND state <> 3 AND lease_until > clock_timestamp()";
 
     /// <summary>
     /// A migration that waits for a table lock blocks all later queries on that table, so no mail is stored meanwhile.
@@ -54,23 +51,23 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
     public async Task<int> RunAsync(ImmutableArray<MigrationScript> scripts, CancellationToken cancellationToken)
     {
         await LockAsync(cancellationToken).ConfigureAwait(false);
-        var present = 0;
+        var schema = default(SchemaState);
         await RetryAsync(
             "The migration",
-            async () => present = await RunBlockingAsync(scripts, cancellationToken).ConfigureAwait(false),
+            async () => schema = await RunBlockingAsync(scripts, cancellationToken).ConfigureAwait(false),
             cancellationToken).ConfigureAwait(false);
-        foreach (var script in scripts.Where(script => script.IsOnline && script.Version > present))
+        foreach (var script in scripts.Where(script => script.IsOnline && script.Version > schema.Applied))
         {
             await RetryAsync(
                 $"Migration {script.Name}",
-                () => OnlineMigration.ApplyAsync(connection, script, Record(script), cancellationToken),
+                () => OnlineMigration.ApplyAsync(connection, script, Record(script, schema), cancellationToken),
                 cancellationToken).ConfigureAwait(false);
         }
 
         await ExecuteAsync(
             connection, "SELECT pg_advisory_unlock_all(); SET idle_session_timeout = 0", cancellationToken)
             .ConfigureAwait(false);
-        return scripts.Count(script => script.Version > present);
+        return scripts.Count(script => script.Version > schema.Applied);
     }
 
     /// <summary>
@@ -128,8 +125,8 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
             + "locked for ten minutes (see pg_locks).");
     }
 
-    /// <returns>The version that the schema had before.</returns>
-    private async Task<int> RunBlockingAsync(
+    /// <returns>The schema that the store had before.</returns>
+    private async Task<SchemaState> RunBlockingAsync(
         ImmutableArray<MigrationScript> scripts, CancellationToken cancellationToken)
     {
         await using var transaction =
@@ -141,10 +138,10 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
             "CREATE TABLE IF NOT EXISTS schema_version (version integer PRIMARY KEY, name text NOT NULL, "
                 + "applied bigint NOT NULL)",
             cancellationToken).ConfigureAwait(false);
-        var present = (int)(await ScalarAsync(
-            connection, "SELECT coalesce(max(version), 0) FROM schema_version", cancellationToken)
-            .ConfigureAwait(false))!;
+        var session = new PostgresQueries(connection, cancellationToken);
+        var schema = await SchemaState.ReadAsync(session, isSqlite: false).ConfigureAwait(false);
         var newest = scripts[^1].Version;
+        var present = schema.VersionFor(newest);
         if (present > newest)
         {
             throw new StoreOpenException(string.Create(
@@ -153,46 +150,64 @@ internal sealed class PostgresMigrator(NpgsqlConnection connection, string place
                     + $"up to {newest}. Use a newer version of MailCluster."));
         }
 
-        if (present >= FirstWithNodes && present < newest)
+        if (present > 0 && present < newest)
         {
-            await RefuseBesideOldNodesAsync(present, cancellationToken).ConfigureAwait(false);
+            await CheckUpgradeAsync(session, schema).ConfigureAwait(false);
         }
 
-        foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > present))
+        await ExecuteAsync(connection, SchemaState.CreatePendingTable, cancellationToken).ConfigureAwait(false);
+        foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > schema.Applied))
         {
             await ExecuteAsync(connection, script.Text, cancellationToken).ConfigureAwait(false);
-            await ExecuteAsync(connection, Record(script), cancellationToken).ConfigureAwait(false);
+            await ExecuteAsync(connection, Record(script, schema), cancellationToken).ConfigureAwait(false);
         }
 
-        _ = await DomainFolds.RenewAsync(new PostgresQueries(connection, cancellationToken)).ConfigureAwait(false);
+        _ = await DomainFolds.RenewAsync(session).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
-        return present;
+        return schema;
     }
 
-    private string Record(MigrationScript script) => string.Create(
+    private string Record(MigrationScript script, SchemaState schema) => string.Create(
         CultureInfo.InvariantCulture,
-        $"INSERT INTO schema_version (version, name, applied) "
+        $"INSERT INTO {schema.RecordTable} (version, name, applied) "
             + $"VALUES ({script.Version}, '{script.Name}', {now.ToUnixTimeMilliseconds()})");
 
-    /// <summary>
-    /// Refuses to migrate while old nodes are running, so that they can still be restarted. Before a blocking
-    /// migration the node table is locked, so no node can join between the check and the migration.
-    /// </summary>
-    private async Task RefuseBesideOldNodesAsync(int present, CancellationToken cancellationToken)
+    private async Task CheckUpgradeAsync(PostgresQueries session, SchemaState schema)
     {
-        if (present < MigrationScript.LastBlocking)
+        if (guard is not null)
         {
-            await ExecuteAsync(connection, "LOCK TABLE node IN EXCLUSIVE MODE", cancellationToken)
-                .ConfigureAwait(false);
+            await guard(session, schema).ConfigureAwait(false);
         }
 
-        if (await ScalarAsync(connection, ListOldNodes, cancellationToken).ConfigureAwait(false) is string names)
+        if (schema.Applied is >= FirstWithNodes and < MigrationScript.LastBlocking)
+        {
+            // No node can join between the check and a blocking migration.
+            _ = await session.RunAsync("LOCK TABLE node IN EXCLUSIVE MODE").ConfigureAwait(false);
+        }
+
+        if (await ListTooOldNodesAsync(session, schema).ConfigureAwait(false) is [_, ..] names)
         {
             throw new OldNodesException(
-                $"Nodes of an older version are using {place}: {names}. This version needs 0.7.0 or newer on all "
-                    + "nodes, so it has not upgraded the database. Stop all nodes of the old version, then start this "
-                    + "one (docs/upgrading.md).");
+                $"Nodes of an older version are using {place}: {string.Join(", ", names)}. This version needs "
+                    + $"{Release.Previous.Name} or newer on all nodes, so it has not upgraded the database. Stop all "
+                    + "nodes of the old version, then start this one (docs/upgrading.md).");
         }
+    }
+
+    /// <summary>Lists the running nodes that cannot run beside this version, with their versions.</summary>
+    public static ValueTask<ImmutableArray<string>> ListTooOldNodesAsync(ISqlSession session, SchemaState schema)
+    {
+        if (schema.IsSqlite || schema.Applied < FirstWithNodes)
+        {
+            return ValueTask.FromResult(ImmutableArray<string>.Empty);
+        }
+
+        return session.ListAsync(
+            """
+            SELECT name || ' (' || version || ')' FROM node
+            WHERE wire_version < $1 AND state <> 3 AND lease_until > clock_timestamp() ORDER BY name
+            """,
+            static row => row.Text(0), Release.Previous.WireVersion);
     }
 
     // Our tables must not be added to another program's database. Tables that belong to an extension are ignored.

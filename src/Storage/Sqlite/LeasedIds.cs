@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -16,6 +17,12 @@ internal sealed class LeasedIds(string kind, long first, Func<WriterWork, bool> 
         _ = lease.Step();
         var first = lease.Long(0);
         lease.Reset();
+        if (kind == IdBlocks.Bodies)
+        {
+            // SQLite's statements complete synchronously.
+            UpgradeStore.NoteBodyLeaseAsync(new SqliteQueries(database), first).AsTask().GetAwaiter().GetResult();
+        }
+
         return first;
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -8,11 +9,12 @@ internal static class Migrator
 {
     public static int NewestVersion => Scripts()[^1].Version;
 
+    /// <param name="last">The version at which to stop.</param>
     /// <returns>The number of scripts applied.</returns>
     /// <exception cref="StoreOpenException">The schema is newer than this program.</exception>
-    public static int Run(Database database, DateTimeOffset now)
+    public static int Run(Database database, DateTimeOffset now, MigrationGuard? guard = null, int last = int.MaxValue)
     {
-        var scripts = Scripts();
+        var scripts = Scripts().FindAll(script => script.Version <= last);
         database.Execute("BEGIN IMMEDIATE");
         try
         {
@@ -20,8 +22,10 @@ internal static class Migrator
             database.Execute(
                 "CREATE TABLE IF NOT EXISTS schema_version (version INTEGER PRIMARY KEY, name TEXT NOT NULL, "
                     + "applied INTEGER NOT NULL)");
-            var present = database.Scalar("SELECT coalesce(max(version), 0) FROM schema_version");
+            var session = new SqliteQueries(database);
+            var schema = SqliteSqlEngine.Completed(SchemaState.ReadAsync(session, isSqlite: true));
             var newest = scripts[^1].Version;
+            var present = schema.VersionFor(newest);
             if (present > newest)
             {
                 throw new StoreOpenException(
@@ -29,13 +33,20 @@ internal static class Migrator
                         + $"{newest}. Use a newer version of MailCluster.");
             }
 
+            if (present > 0 && present < newest)
+            {
+                guard?.Invoke(session, schema).AsTask().GetAwaiter().GetResult();
+            }
+
+            database.Execute(SchemaState.CreatePendingTable);
             var applied = 0;
             foreach (var (version, name, sql) in scripts)
             {
                 if (version > present)
                 {
                     database.Execute(sql);
-                    var insert = database.Get("INSERT INTO schema_version (version, name, applied) VALUES (?, ?, ?)");
+                    var insert = database.Get(
+                        $"INSERT INTO {schema.RecordTable} (version, name, applied) VALUES (?, ?, ?)");
                     insert.Bind(1, version);
                     insert.Bind(2, name);
                     insert.Bind(3, now.ToUnixTimeMilliseconds());
@@ -44,7 +55,7 @@ internal static class Migrator
                 }
             }
 
-            _ = SqliteSqlEngine.Completed(DomainFolds.RenewAsync(new SqliteQueries(database)));
+            _ = SqliteSqlEngine.Completed(DomainFolds.RenewAsync(session));
             database.Execute("COMMIT");
             return applied;
         }

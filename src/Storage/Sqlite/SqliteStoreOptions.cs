@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Sweeps;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -69,6 +70,8 @@ public sealed record SqliteStoreOptions
 
     /// <summary>A node turns this off, because it runs the store's jobs together with its others.</summary>
     internal bool RunsOwnJobs { get; init; } = true;
+
+    internal MigrationGuard BeforeMigration { get; init; } = static (_, _) => ValueTask.CompletedTask;
 
     internal SweepOptions Sweeps =>
         new(SweepInterval, Removed.MessagesFor, UnreferencedFor, StagedFor, ImportMarksFor);

@@ -15,6 +15,11 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     public async ValueTask<TenantState?> FindAsync(string name, CancellationToken cancellationToken) =>
         await engine.ReadAsync(session => FindAsync(session, name), cancellationToken).ConfigureAwait(false);
 
+    /// <summary>The query works on every released schema.</summary>
+    public static async ValueTask<bool> ExistsAsync(ISqlSession session, string name) =>
+        await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(name))
+            .ConfigureAwait(false) is not null;
+
     public async ValueTask<DmarcAction> DmarcActionOfAsync(TenantId tenant, CancellationToken cancellationToken) =>
         await engine.ReadAsync(
             session => session.ListAsync(TenantSql.Dmarc, static row => (DmarcAction)row.Number(0), tenant.Value),

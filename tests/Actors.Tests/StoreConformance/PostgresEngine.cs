@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Postgres;
@@ -67,15 +68,16 @@ public sealed class PostgresEngine : IStoreEngine
     }
 
     /// <summary>Registers a node as up, as membership would.</summary>
-    public async Task<NodePeer> JoinAsync(string name)
+    public async Task<NodePeer> JoinAsync(string name, int wireVersion = WireFrames.Version)
     {
         await using var source = PostgresServer.SourceOf(await ConnectionAsync());
         await using var join = source.CreateCommand(
             "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ($1, nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 5) "
+            + "VALUES ($1, nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', 'test', $2) "
             + "ON CONFLICT (name) DO UPDATE SET incarnation = EXCLUDED.incarnation, state = 1 "
             + "RETURNING id, incarnation");
         join.Parameters.Add(new NpgsqlParameter { Value = name });
+        join.Parameters.Add(new NpgsqlParameter { Value = wireVersion });
         await using var row = await join.ExecuteReaderAsync();
         await row.ReadAsync();
         return new NodePeer(new NodeId(row.GetInt32(0)), new Incarnation(row.GetInt64(1)));

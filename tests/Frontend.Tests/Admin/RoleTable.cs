@@ -203,6 +203,8 @@ internal static class RoleTable
         new("GET tokens/{name}", Who.ReadAccess) { Before = [AddToken] },
         new("DELETE tokens/{name}", Who.ChangeTenant, "token.revoke") { Before = [AddToken] },
         new("GET audit", Who.ReadMailbox),
+        new("GET upgrade", Who.ReadHost),
+        new("POST upgrade/finish", Who.Host),
         new("GET password-sealing", Who.ReadHost),
         new("POST password-sealing", Who.Host) { Status = 409 },
         new("DELETE password-sealing", Who.Host),

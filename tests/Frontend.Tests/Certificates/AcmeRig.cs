@@ -202,7 +202,7 @@ internal sealed class AcmeRig : IAsyncDisposable
             connection, TimeProvider.System, NullLoggerFactory.Instance, Token);
         _ = await PostgresServer.Shared.ExecuteAsync(
             "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ('a', 1, '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 4)",
+            + "VALUES ('a', 1, '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 6)",
             new Npgsql.NpgsqlConnectionStringBuilder(connection).Database!);
         return await PostgresMailStore.OpenAsync(
             database, new(new(1), new(1)), new() { Silence = TimeSpan.FromSeconds(30) }, TimeProvider.System,

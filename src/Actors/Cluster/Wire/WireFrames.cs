@@ -25,9 +25,10 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
 {
     /// <summary>
     /// The wire version that this program speaks. Version 4 adds delivery fields and write keys. Version 5 renews
-    /// subscriptions together, and shows that the node reads the sent counts of overlapping commits.
+    /// subscriptions together, and shows that the node reads the sent counts of overlapping commits. Version 6 shows
+    /// that the node may stay when the upgrade from 0.8.0 is finished.
     /// </summary>
-    public const int Version = 5;
+    public const int Version = 6;
 
     private readonly uint _cluster =
         BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));

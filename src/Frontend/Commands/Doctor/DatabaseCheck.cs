@@ -81,7 +81,9 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
                 : store.Version > store.NewestVersion
                     ? Finding.Error(subject, versions, "Install the newer version of MailCluster that migrated it.")
                 : Finding.Warning(
-                    subject, versions, "Make a backup, then restart the node, which migrates the schema."),
+                    subject, versions,
+                    "Run \"mailcluster upgrade check\" and make a backup. Then restart the node, which migrates the "
+                        + "schema."),
             ];
         }
 

@@ -92,6 +92,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
     {
         await using var database = new DatabaseCheck(context);
         report.Add(DatabaseCheck.Name, await database.RunAsync(cancellationToken));
+        report.Add(UpgradeCheck.Name, await UpgradeCheck.RunAsync(context, database.Store, cancellationToken));
         var masterKey = new MasterKeyCheck(context);
         report.Add(MasterKeyCheck.Name, await masterKey.RunAsync(database.Store, cancellationToken));
         report.Add(

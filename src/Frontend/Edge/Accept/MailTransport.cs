@@ -15,18 +15,7 @@ internal sealed class MailTransport(OverloadGate gate, TimeProvider time, ILogge
     {
         var options = new SocketTransportOptions();
         EdgeEndpoints.ConfigureTransport(options);
-        Socket socket;
-        try
-        {
-            socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
-            socket.Listen(options.Backlog);
-        }
-        catch (SocketException e)
-        {
-            var why = e.SocketErrorCode == SocketError.AddressAlreadyInUse ? "address already in use" : e.Message;
-            throw new IOException($"Failed to bind to address {endpoint}: {why}.", e);
-        }
-
+        var socket = Bind(endpoint, options.Backlog);
         var connections = new SocketConnectionContextFactory(
             new SocketConnectionFactoryOptions
             {
@@ -38,5 +27,26 @@ internal sealed class MailTransport(OverloadGate gate, TimeProvider time, ILogge
             },
             log);
         return new MailAccept(socket, binding, connections, gate, time, log);
+    }
+
+    /// <param name="backlog">If null, the socket does not listen, so no client can connect.</param>
+    /// <exception cref="IOException">The address is in use or not allowed.</exception>
+    public static Socket Bind(IPEndPoint endpoint, int? backlog)
+    {
+        try
+        {
+            var socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            if (backlog is { } length)
+            {
+                socket.Listen(length);
+            }
+
+            return socket;
+        }
+        catch (SocketException e)
+        {
+            var why = e.SocketErrorCode == SocketError.AddressAlreadyInUse ? "address already in use" : e.Message;
+            throw new IOException($"Failed to bind to address {endpoint}: {why}.", e);
+        }
     }
 }

@@ -1,0 +1,95 @@
+using MailCluster.Admin.Http;
+using MailCluster.Cluster;
+using MailCluster.Frontend.Certificates;
+using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Tls;
+using MailCluster.Frontend.Options;
+using MailCluster.Remote.Certificates;
+using MailCluster.Storage.Bodies;
+using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores;
+using MailCluster.Storage.Upgrades;
+
+namespace MailCluster.Frontend.Upgrades;
+
+/// <summary>
+/// Tries the steps of a start that can fail, before the store is migrated. Each one calls the code that the node uses
+/// later, and throws what that would throw.
+/// </summary>
+internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
+{
+    /// <param name="health">It may hold the HTTP port.</param>
+    public async ValueTask RunAsync(ISqlSession store, SchemaState schema, StartupHealth? health)
+    {
+        await CheckStoreAsync(store, schema);
+        CheckFiles();
+        _ = AdminToken.LoadOrMake(options.Http.AdminTokenFile);
+        var holdsHttp = health is not null && await health.OpenNowAsync();
+        CheckPorts(holdsHttp);
+    }
+
+    /// <summary>Checks the master key, and the tenants that routes name. It works on every released schema.</summary>
+    public async ValueTask CheckStoreAsync(ISqlSession store, SchemaState schema)
+    {
+        var keys = DataKeyState.None;
+        if (await SchemaState.HasTableAsync(store, schema.IsSqlite, "data_key"))
+        {
+            keys = await DataKeyStore.ReadAsync(store);
+        }
+
+        _ = StoreEncryption.Check(keys, options.Store.MasterKeyFile);
+        foreach (var tenant in options.Outbound.Routes.Select(static route => route.Tenant).OfType<string>())
+        {
+            if (!await TenantStore.ExistsAsync(store, tenant))
+            {
+                throw RemoteMail.UnknownTenant(tenant);
+            }
+        }
+    }
+
+    /// <summary>Loads the certificates, keys and passwords that the configuration names.</summary>
+    public void CheckFiles()
+    {
+        foreach (var pair in options.Tls.Certificates)
+        {
+            if (CertificateCache.FaultOf(new(pair.Names, pair.CertificateFile, pair.KeyFile)) is { } fault)
+            {
+                throw new CertificateException(fault);
+            }
+        }
+
+        if (options is { Store.Kind: StoreKind.PostgreSql, Cluster: { MutualTls: true } cluster })
+        {
+            LinkCredentials.Check(new(cluster.CertificateFile!, cluster.KeyFile!, cluster.CaFile!), time);
+        }
+
+        if (options.Acme.DirectoryUrl is not null)
+        {
+            _ = AcmeFiles.ReadAuthorities(options.Acme);
+            _ = AcmeFiles.ReadExternalAccount(options.Acme);
+        }
+
+        if (options.Store.Objects is { } objects)
+        {
+            BodyStorage.Open(objects).Dispose();
+        }
+
+        RemoteMail.CheckFiles(options.Outbound);
+    }
+
+    private void CheckPorts(bool holdsHttp)
+    {
+        if (options.Store.Kind == StoreKind.Sqlite)
+        {
+            // The first socket of the process fixes the mode for all later ones.
+            EdgeEndpoints.PreferInlineCompletions();
+        }
+
+        var endpoints = options.Listeners.SelectMany(static listener => listener.Endpoints);
+        foreach (var endpoint in endpoints.Except(holdsHttp ? options.Http.Endpoints : []))
+        {
+            MailTransport.Bind(endpoint, backlog: null).Dispose();
+        }
+    }
+}
