@@ -27,6 +27,8 @@ using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.Smtp;
+using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.SingleSignOn;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -145,6 +147,8 @@ internal sealed class Node(
     private async Task ReadDirectoryAsync(CancellationToken cancellationToken)
     {
         _ = await app.Services.GetRequiredService<UpgradeGate>().IsOpenAsync(cancellationToken);
+        await app.Services.GetRequiredService<PartyLimitStore>()
+            .SetConfiguredRetentionAsync(options.Quota.Preset.RetentionDays ?? MailboxLimits.None, cancellationToken);
         await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
         await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
         await app.Services.GetRequiredService<ProviderUse>().LoadAsync(cancellationToken);

@@ -47,7 +47,8 @@ internal sealed partial class MailboxAccess
             GrantOutcome.IsSharedMailbox => AccessDenial.Cannot("A shared mailbox cannot get rights"),
             GrantOutcome.IsMaster => new AccessDenial("NOPERM", "A master login cannot give rights to its own user"),
             GrantOutcome.SharingIsOff => new AccessDenial("NOPERM", "Sharing is turned off"),
-            GrantOutcome.NotWithAnyone => new AccessDenial("NOPERM", "Only an administrator can share with all users"),
+            GrantOutcome.NotWithAnyone => new AccessDenial(
+                "NOPERM", "Only an administrator can share with all users, because the tenant's address book is off"),
             GrantOutcome.TooMany => new AccessDenial("LIMIT", "The limit on grants has been reached"),
             _ => AccessDenial.NotFound,
         };

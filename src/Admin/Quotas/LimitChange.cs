@@ -3,6 +3,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Quotas;
 
@@ -20,8 +21,10 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>The retention time that the request has newly set.</summary>
-    public long? NewDays { get; private set; }
+    public bool ChangesRetention { get; private set; }
+
+    /// <summary>The retention time that the request names.</summary>
+    public long? Days => _retention;
 
     public Refusal? Parse() =>
         asked.Storage is { } storage && !LimitText.TryStorage(storage, out _storage)
@@ -35,14 +38,31 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
         : null;
 
     /// <summary>Returns the limits to store, or null if the request is refused or only repeats them.</summary>
-    public PartyLimits? Apply(PartyLimits old, bool mayShorten, AuditEntry audit)
+    public TargetLimits? Apply(TargetLimits old, bool mayShorten, AuditEntry audit)
     {
         Refusal = null;
         Warnings.Clear();
-        var now = new PartyLimits(
+        var retention = Apply(old.Retention.AsSet, asked.Retention is not null, _retention);
+        var now = new TargetLimits(
             Apply(old.Storage, asked.Storage is not null, _storage),
             isWhole || asked.Warning is not null ? old.Warning.With(Party.Host, level, _warning) : old.Warning,
-            Apply(old.Retention, asked.Retention is not null, _retention));
+            old.Retention.ChangeTo(retention));
+        if (asked.Storage is not null)
+        {
+            WarnIfWithoutEffect(now.Storage, _storage);
+        }
+
+        if (asked.Retention is not null && !now.Retention.IsKept)
+        {
+            WarnIfWithoutEffect(retention, _retention);
+        }
+
+        if (now.Retention.IsKept && (asked.Retention is not null || now.Retention != old.Retention))
+        {
+            Warnings.Add($"The {Describe(retention, now.Retention.InForce)} stays in force, because a default never "
+                + "shortens it.");
+        }
+
         if (!mayShorten && Shortened(old.Retention, now.Retention) is { } days)
         {
             Refusal ??= Refusal.Conflict(
@@ -51,10 +71,10 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
                 + "mail that is there now. Nothing was saved yet. Confirm it below and save again.");
         }
 
-        NewDays = now.Retention == old.Retention ? null : _retention;
+        ChangesRetention = now.Retention != old.Retention;
         Record(audit, "storage", old.Storage, now.Storage);
         Record(audit, "warning", old.Warning, now.Warning);
-        Record(audit, "retention", old.Retention, now.Retention);
+        Record(audit, "retention", old.Retention.AsSet, retention);
         return Refusal is not null || (isWhole && now == old) ? null : now;
     }
 
@@ -66,13 +86,11 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
     };
 
     private static string Describe(PartyLimit limit, PartyValue value) => limit.IsRetention
-        ? $"{value.Party.Name()}'s retention time ({(value.Value < 0 ? "none" : $"{value.Value} days")})"
+        ? $"{value.Party.Name()}'s retention time ({RetentionWarnings.Days(value)})"
         : $"{value.Party.Name()}'s storage quota ({(value.Value < 0 ? "none" : StorageText.Size(value.Allowance))})";
 
-    /// <summary>The host's time also caps the mailboxes that the tenant has exempted from a shorter one.</summary>
-    private long? Shortened(PartyLimit old, PartyLimit now) =>
-        now.InForce.Allowance < old.InForce.Allowance ? now.InForce.Value
-        : level != LimitLevel.Mailbox && now.OfHost.Allowance < old.OfHost.Allowance ? now.OfHost.Value : null;
+    private static long? Shortened(KeptRetention old, KeptRetention now) =>
+        now.InForce.Allowance < old.InForce.Allowance ? now.InForce.Value : null;
 
     private PartyLimit Apply(PartyLimit old, bool isNamed, long? value)
     {
@@ -91,7 +109,7 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
                 Warnings.Add($"The {Describe(old, old.OfTenant)} no longer applies here.");
             }
         }
-        else if (isNew && !old.HostAllows(value))
+        else if (isNew && !old.TenantMaySet(value))
         {
             Refusal = Refusal.Forbidden($"Only the host can raise a limit above the {Describe(old, old.OfHost)}.");
         }
@@ -100,14 +118,22 @@ internal sealed class LimitChange(Party party, LimitLevel level, NewLimits asked
             Refusal = Refusal.Forbidden($"Only the host can remove the {Describe(old, old.OfHost)}.");
         }
 
-        var inForce = now.InForce;
-        if (party == Party.Host ? inForce.Party != party
-            : value is null ? inForce.Level == level : !now.HostAllows(value))
-        {
-            Warnings.Add($"The {Describe(now, inForce)} stays in force.");
-        }
-
         return now;
+    }
+
+    private void WarnIfWithoutEffect(PartyLimit now, long? value)
+    {
+        var inForce = now.InForce;
+        var isOverridden = (party, value) switch
+        {
+            (Party.Host, _) => inForce.Party != party,
+            (_, null) => inForce.Level == level,
+            _ => !now.HostAllows(value),
+        };
+        if (isOverridden)
+        {
+            Warnings.Add($"The {Describe(now, inForce)} stays in force, because the stricter value applies.");
+        }
     }
 
     private void Record(AuditEntry audit, string field, PartyLimit old, PartyLimit now)

@@ -14,7 +14,7 @@ internal static class QuotaCommand
     private const string TenantOption = "--tenant";
 
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
-        "quota", "Manages storage quotas and retention times", Show, Set);
+        "quota", "Manages storage quotas and retention times", Show, Set, Enforce);
 
     private static Argument<string?> Name() => new(NameArgument)
     {
@@ -41,7 +41,7 @@ internal static class QuotaCommand
                 ["Name", quota.Name, ""],
                 .. Rows("Storage", quota.Storage, static value => value is { } size ? Size(size) : "unlimited"),
                 ["Warning", quota.Warning.Value is { } percent ? $"at {percent} %" : "none", quota.Warning.From],
-                .. Rows("Retention", quota.Retention, static value => value is { } days ? $"{days} days" : "forever"),
+                .. Rows("Retention", quota.Retention, Days),
                 .. Used(quota),
             ], ""));
         });
@@ -84,6 +84,52 @@ internal static class QuotaCommand
             terminal.Line($"The limits of {name} were set.");
         });
     }
+
+    private static Command Enforce(Terminal terminal, AdminTarget target)
+    {
+        var domain = new Argument<string?>(NameArgument) { Description = "A domain", Arity = ArgumentArity.ZeroOrOne };
+        var confirm = new Option<string?>("--confirm")
+        {
+            HelpName = "code",
+            Description = "Applies the preview that printed this code, which deletes the older mail",
+        };
+        var json = JsonOption.ForObject(terminal);
+        var command = new Command("enforce", "Shortens a tenant's retention times to the host's, after a preview")
+        {
+            domain, Tenant(), confirm, json,
+        };
+        RequireOneName(command);
+        command.SetExamples(
+            "quota enforce --tenant 'Example Ltd'", "quota enforce example.test --confirm 3f9a0c12b7de");
+        return target.Bind(command, async (client, arguments, cancellationToken) =>
+        {
+            if (arguments.GetValue(domain)?.Contains('@') == true)
+            {
+                throw new CommandException(ExitCode.Usage, "For one mailbox, use \"quota set --retention\".");
+            }
+
+            var code = arguments.GetValue(confirm);
+            var query = new UrlQuery($"{Path(arguments)}/enforce").Add("confirm", code);
+            var view = await client.PostAsync(query.ToString(), QuotaJson.Default.EnforcementView, cancellationToken);
+            json.PrintOr(arguments, view, QuotaJson.Default.EnforcementView, () => Print(terminal, view, code));
+        });
+    }
+
+    private static void Print(Terminal terminal, EnforcementView view, string? code)
+    {
+        terminal.Table(
+            ["Name", "Retention", "Shortened to"],
+            [.. view.Shortened.Select(static one => (string[])[one.Name, Days(one.Days), Days(one.HostDays)])],
+            "No retention time is longer than the host's.");
+        if (view.Shortened.Count > 0)
+        {
+            terminal.Line(code is null
+                ? $"Nothing was changed. To delete the older mail, repeat this with --confirm {view.Confirmation}"
+                : "The retention times were shortened.");
+        }
+    }
+
+    private static string Days(long? retention) => retention is { } days ? $"{days} days" : "forever";
 
     private static void RequireOneName(Command command) => command.Validators.Add(result =>
     {

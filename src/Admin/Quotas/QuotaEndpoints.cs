@@ -27,5 +27,15 @@ internal static class QuotaEndpoints
                 (string name, NewLimits limits, Caller caller, QuotaOperations quotas, CancellationToken cancel) =>
                     quotas.ChangeAsync(caller, level, name, limits, cancel).NoContentAsync())
             .Describe($"set{level}Quota", $"Sets the limits of a {kind}; omitted fields are unchanged", 404);
+        if (level == QuotaLevel.Mailbox)
+        {
+            return;
+        }
+
+        api.MapPost($"{path}/enforce",
+                (string name, string? confirm, Caller caller, QuotaOperations quotas, CancellationToken cancel) =>
+                    quotas.EnforceAsync(caller, level, name, confirm, cancel).OkAsync())
+            .Describe($"enforce{level}Retention", $"Shortens the retention times in a {kind} to the host's", 404, 409)
+            .WithDescription("Without \"confirm\", it changes nothing and returns a preview with the confirmation.");
     }
 }

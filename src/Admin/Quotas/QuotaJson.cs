@@ -7,4 +7,5 @@ namespace MailCluster.Admin.Quotas;
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(QuotaView))]
 [JsonSerializable(typeof(NewLimits))]
+[JsonSerializable(typeof(EnforcementView))]
 internal sealed partial class QuotaJson : JsonSerializerContext;

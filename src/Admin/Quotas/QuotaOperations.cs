@@ -46,8 +46,9 @@ internal sealed class QuotaOperations(
 
         var limits = quotas.ByParty(levels);
         long? used = levels.Id is { } mailbox ? await store.UsedOctetsAsync(mailbox, cancellationToken) : null;
+        var retention = await parties.FindRetentionAsync(target.Limits, levels, limits.Retention, cancellationToken);
         return new QuotaView(
-            levels.Name, View(limits.Storage), View(limits.Warning), View(limits.Retention), used,
+            levels.Name, View(limits.Storage), View(limits.Warning), View(retention.AsSet, retention.InForce), used,
             Percent(used, limits.InForce));
     }
 
@@ -63,18 +64,54 @@ internal sealed class QuotaOperations(
         CancellationToken cancellationToken) =>
         SetAsync(caller, level, name, asked, isWhole: true, mayShorten, cancellationToken);
 
+    /// <summary>Shortens the tenant's longer retention times in a tenant or a domain to the host's.</summary>
+    /// <param name="confirmation">If null, this only lists the changes, and returns their confirmation.</param>
+    public async Task<Outcome<EnforcementView>> EnforceAsync(
+        Caller caller, QuotaLevel level, string name, string? confirmation, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target)
+        {
+            return Refusal.NotFound(NameOf(level), name);
+        }
+
+        var preview = EnforcementView.Of(await parties.ListOwnAsync(target.Limits, cancellationToken));
+        if (confirmation is null)
+        {
+            return preview;
+        }
+
+        using var audit = caller.Audit("quota.enforce", target.Tenant, target.Name)
+            .Set("shortened", null, preview.Shortened.Select(static one => one.Name).ToArray());
+        var change = await parties.EnforceAsync(
+            target.Limits, own => EnforcementView.Of(own).Confirmation == confirmation, cancellationToken);
+        if (change != DirectoryChange.Done)
+        {
+            return Refusal.Conflict(
+                "The confirmation does not match", "Nothing was changed. Get a new preview, and confirm that.");
+        }
+
+        return preview;
+    }
+
     /// <summary>Whether a tenant may make this change: the host's quota and retention time must not grow.</summary>
     public static bool MayLower(PartyLimits old, PartyLimits now) =>
         old.Storage.HostAllows(now.Storage.OfHost.Value) && old.Retention.HostAllows(now.Retention.OfHost.Value);
 
     private static string NameOf(LimitLevel level) => level.ToString().ToLowerInvariant();
 
-    private static LimitView View(PartyLimit limit)
+    private static LimitView View(PartyLimit limit) => View(limit, limit.InForce);
+
+    private static LimitView View(PartyLimit limit, PartyValue inForce)
     {
-        var view = new LimitView(limit.InForce.Limit.Value, NameOf(limit.InForce.Level));
+        var view = new LimitView(inForce.Limit.Value, NameOf(inForce.Level));
         return limit.OfTenant.Value is null ? view : view with
         {
-            SetBy = limit.InForce.Party.Name(),
+            SetBy = inForce.Party.Name(),
             HostValue = limit.OfHost.Limit.Value,
             HostFrom = NameOf(limit.OfHost.Level),
             TenantValue = limit.OfTenant.Limit.Value,
@@ -106,20 +143,27 @@ internal sealed class QuotaOperations(
 
         using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, target.Name, target.Account);
         if (await parties.ChangeAsync(
-                target.Limits, at, levels => change.Apply(quotas.ByParty(levels), mayShorten, audit), cancellationToken)
+                target.Limits, quotas.ByParty, limits => change.Apply(limits, mayShorten, audit), cancellationToken)
             == DirectoryChange.NotFound || change.Refusal is not null)
         {
             return change.Refusal ?? Refusal.NotFound(NameOf(level), name);
         }
 
         change.Warnings.ForEach(caller.Warn);
-        if (level != QuotaLevel.Mailbox && change.NewDays is > 0 and var days && await parties.HasLongerRetentionAsync(
-            target.Tenant, level == QuotaLevel.Domain ? target.Name : null, caller.IsHost ? Party.Tenant : Party.Host,
-            days, cancellationToken))
+        if (level == QuotaLevel.Mailbox)
         {
-            caller.Warn(caller.IsHost
-                ? "The tenant has set longer retention times for some mailboxes. They cannot exceed the host's."
-                : "Some mailboxes keep a longer retention time that the host has set. Shorten it for each of them.");
+            return null;
+        }
+
+        if (caller.IsHost && (asked.Retention is not null || change.ChangesRetention))
+        {
+            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at);
+        }
+        else if (change is { ChangesRetention: true, Days: > 0 and var days }
+            && await parties.HasLongerRetentionAsync(target.Name, days, cancellationToken))
+        {
+            caller.Warn(
+                "Some mailboxes keep a longer retention time that the host has set. Shorten it for each of them.");
         }
 
         return null;

@@ -34,6 +34,10 @@ internal readonly record struct PartyLimit(
     public bool HostAllows(long? value) =>
         value is null || (OfHost with { Value = value }).Allowance <= OfHost.Allowance;
 
+    /// <summary>A tenant may always lower its own value, even if that stays above the host's.</summary>
+    public bool TenantMaySet(long? value) => HostAllows(value)
+        || (OfTenant.Value is not null && (OfTenant with { Value = value }).Allowance <= OfTenant.Allowance);
+
     public long? At(Party party, LimitLevel level) => (party, level) switch
     {
         (Party.Host, LimitLevel.Tenant) => Tenant,

@@ -179,7 +179,10 @@ internal static class DirectoryFeatures
     /// </summary>
     private static DeclaredTable OwnRetention(OwnerKind owner) => OwnRow(
         owner, owner == OwnerKind.User ? Authority.Tenant : Authority.Trusted,
-        Number("own_retention_days", MailboxLimits.None, MailboxLimits.RetentionDaysMax).OrNull());
+        [
+            Number("own_retention_days", MailboxLimits.None, MailboxLimits.RetentionDaysMax).OrNull(),
+            .. NotCopied("kept_days host_days", "in a copy, a kept time counts as the host's exception"),
+        ]);
 
     /// <summary>A limit can exceed the inherited one, and a retention time deletes mail.</summary>
     private static DeclaredTable Limits(OwnerKind owner) => OwnRow(

@@ -76,8 +76,10 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             return (DirectoryChange.Done, null);
         }
 
-        await SetTenantAsync(session, [.. batch.Select(static row => row.Id)], tenant, tenant.Value)
-            .ConfigureAwait(false);
+        long[] ids = [.. batch.Select(static row => row.Id)];
+        var retentions = await OwnRetentions.OfMailboxesAsync(session, ids).ConfigureAwait(false);
+        await SetTenantAsync(session, ids, tenant, tenant.Value).ConfigureAwait(false);
+        await retentions.KeepAsync(session).ConfigureAwait(false);
         return (DirectoryChange.Done, batch[^1].Name);
     }
 
@@ -113,6 +115,7 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
             return DirectoryChange.Conflict;
         }
 
+        var retentions = await OwnRetentions.OfDomainAsync(session, domain.Id.Value).ConfigureAwait(false);
         foreach (var removed in await RenameStore.ListRemovedAsync(session, domain).ConfigureAwait(false))
         {
             await SetTenantAsync(session, removed, tenant, -tenant.Value).ConfigureAwait(false);
@@ -134,6 +137,7 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         _ = await session.RunAsync(
             "UPDATE domain SET tenant = $2, owned_since = $3 WHERE id = $1 AND tenant <> $2", domain.Id.Value,
             tenant.Value, time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
+        await retentions.KeepAsync(session).ConfigureAwait(false);
         return DirectoryChange.Done;
     }
 }

@@ -67,9 +67,17 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
         var rows = users.Select(
             static user => (user.Id, Old: Folded.LocalPart(user.Before), New: Folded.LocalPart(user.After), user.After))
             .ToList();
+        var retentions = OwnRetentions.None;
+        if (from != to)
+        {
+            retentions = await OwnRetentions.OfMailboxesAsync(session, [.. rows.Select(static row => row.Id)])
+                .ConfigureAwait(false);
+        }
+
         _ = await session.RunEachAsync(
             "UPDATE account SET domain = $2, local_part = $3, folded = $4 WHERE id = $1",
             rows.ConvertAll<object?[]>(row => [row.Id, to.Value, row.After, row.New])).ConfigureAwait(false);
+        await retentions.KeepAsync(session).ConfigureAwait(false);
 
         // A user's forwarding is an alias with the user's name.
         _ = await session.RunEachAsync(

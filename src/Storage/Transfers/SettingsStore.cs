@@ -66,6 +66,12 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets, 
                     .ConfigureAwait(false);
             }
 
+            var retentions = OwnRetentions.None;
+            if (!options.IsDryRun && entries.Any(static entry => entry.Kind != OwnerKind.User))
+            {
+                retentions = await OwnRetentions.OfTenantAsync(session, target.Id.Value).ConfigureAwait(false);
+            }
+
             foreach (var entry in entries)
             {
                 var name = entry.Kind == OwnerKind.User ? $"{entry.User}@{entry.Domain}" : entry.Domain ?? target.Name;
@@ -82,6 +88,7 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets, 
 
             if (!options.IsDryRun)
             {
+                await retentions.KeepAsync(session).ConfigureAwait(false);
                 await gate.BeginSettingsAsync().ConfigureAwait(false);
                 await gate.Ledger.SaveAsync().ConfigureAwait(false);
             }

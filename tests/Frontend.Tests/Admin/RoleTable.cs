@@ -76,6 +76,8 @@ internal static class RoleTable
         new("GET quotas/tenants/{name}", Who.ReadTenant) { Path = "quotas/tenants/{tenant}" },
         new("GET quotas/domains/{name}", Who.ReadTenant) { Path = "quotas/domains/{domain}" },
         new("GET quotas/mailboxes/{name}", Who.ReadMailbox) { Path = "quotas/mailboxes/{address}" },
+        new("POST quotas/tenants/{name}/enforce", Who.Host) { Path = "quotas/tenants/{tenant}/enforce" },
+        new("POST quotas/domains/{name}/enforce", Who.Host) { Path = "quotas/domains/{domain}/enforce" },
         new("PATCH quotas/tenants/{name}", Who.Host, "quota.set", """{"storage":"1G"}""")
         {
             Path = "quotas/tenants/{tenant}",
