@@ -30,6 +30,7 @@ using MailCluster.Remote.Smtp;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Upgrades;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using ActorSystem = Akka.Actor.ActorSystem;
@@ -147,6 +148,7 @@ internal sealed class Node(
     private async Task ReadDirectoryAsync(CancellationToken cancellationToken)
     {
         _ = await app.Services.GetRequiredService<UpgradeGate>().IsOpenAsync(cancellationToken);
+        await EarlierConversions.MarkAsync(app.Services.GetRequiredService<ISqlEngine>(), cancellationToken);
         await app.Services.GetRequiredService<PartyLimitStore>()
             .SetConfiguredRetentionAsync(options.Quota.Preset.RetentionDays ?? MailboxLimits.None, cancellationToken);
         await app.Services.GetRequiredService<ShortestRetention>().LookAsync();

@@ -18,7 +18,7 @@ internal enum CollectionLevel
     Write,
 
     /// <summary>
-    /// A member who may write also sees and changes private events, because a shared mailbox has no owner who could.
+    /// A member who may write also sees and changes the team's private events, because no owner could.
     /// </summary>
     Manage,
 }
@@ -35,6 +35,9 @@ internal sealed record SharedCollection(
     public bool ShowsDetails => Level != CollectionLevel.Busy;
 
     public bool ShowsPrivate => Level == CollectionLevel.Manage;
+
+    /// <summary>The mailbox was a person's, whose private events stay hidden at every level.</summary>
+    public bool WasPersonal { get; init; }
 
     /// <param name="item">The item that is replaced or deleted, or null for a new one.</param>
     public bool MayWrite(CollectionItem? item = null) => Level >= CollectionLevel.Write && item?.IsPrivate != true;
@@ -123,6 +126,9 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
             .AddRange(collection.Properties.Where(property => s_inherited.Contains(property.Key)
                 || (level != CollectionLevel.Busy && s_descriptions.Contains(property.Key))))
             .SetItems(first.OwnProperties);
-        return new(collection with { Properties = properties }, address, first.Share.Allows(UserSwitches.Dav), level);
+        return new(collection with { Properties = properties }, address, first.Share.Allows(UserSwitches.Dav), level)
+        {
+            WasPersonal = first.WasPersonal,
+        };
     }
 }

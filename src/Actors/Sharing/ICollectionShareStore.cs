@@ -8,9 +8,10 @@ namespace MailCluster.Actors.Sharing;
 /// <param name="IsDirect">The grant names this reader and this collection, not a group or the whole mailbox.</param>
 /// <param name="IsHidden">The reader has deleted the collection from the own home.</param>
 /// <param name="OwnProperties">The properties that the reader has set, such as the color.</param>
+/// <param name="WasPersonal">The mailbox was a person's before it became a shared one.</param>
 internal sealed record CollectionGrant(
     ReceivedShare Share, string? OwnerName, bool IsDirect, Collection Collection, bool IsHidden,
-    ImmutableDictionary<string, string> OwnProperties);
+    ImmutableDictionary<string, string> OwnProperties, bool WasPersonal);
 
 /// <summary>The queries of <see cref="CollectionAccess"/>. Nothing is cached.</summary>
 internal interface ICollectionShareStore
@@ -26,4 +27,7 @@ internal interface ICollectionShareStore
         AccountId reader, Collection collection, ImmutableDictionary<string, string?> changes);
 
     ValueTask HideAsync(AccountId reader, Collection collection);
+
+    /// <summary>Returns whether this is a shared mailbox that was a person's before.</summary>
+    ValueTask<bool> WasPersonalAsync(MailboxId mailbox);
 }

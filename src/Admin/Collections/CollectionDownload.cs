@@ -1,6 +1,7 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Files;
+using MailCluster.Calendars.Scheduling;
 using MailCluster.Shared;
 using Microsoft.Net.Http.Headers;
 
@@ -10,6 +11,9 @@ namespace MailCluster.Admin.Collections;
 internal sealed class CollectionDownload(ICollectionStore store, Collection collection, CollectionFile file) : IResult
 {
     public bool IsAttachment { get; init; }
+
+    /// <summary>Leaves out the private events of the person whose mailbox this was.</summary>
+    public bool OmitsPersonalEvents { get; init; }
 
     /// <summary>The tenant whose share of the database is used. Public feeds use the host's.</summary>
     public TenantId? Tenant { get; init; }
@@ -54,6 +58,11 @@ internal sealed class CollectionDownload(ICollectionStore store, Collection coll
         await foreach (var item in store.ReadAsync(
             collection, items.OrderBy(static item => item.Version), cancellationToken))
         {
+            if (OmitsPersonalEvents && TeamEvents.IsPersonal(item))
+            {
+                continue;
+            }
+
             await output.WriteAsync(file.Add(item.Data!), cancellationToken);
         }
 

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Collections;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
@@ -9,7 +10,8 @@ namespace MailCluster.Admin.Collections;
 
 /// <summary>Imports and exports calendars and address books as files. An import sends no invitations.</summary>
 internal sealed class CollectionTransfers(
-    CollectionOperations collections, ICollectionStore store, CollectionChanges changes, AuditLog auditLog)
+    CollectionOperations collections, ICollectionStore store, CollectionChanges changes, AuditLog auditLog,
+    ICollectionShareStore shares)
 {
     /// <summary>The size of one request. The command line sends a larger file in parts.</summary>
     public const int UploadOctetsMax = 32 * 1024 * 1024;
@@ -72,10 +74,14 @@ internal sealed class CollectionTransfers(
         using var audit =
             caller.Audit($"{collection.Kind.Word()}.export", found.Value.User).Set("name", null, collection.Name);
         await auditLog.RecordAsync(audit, cancellationToken);
+        var isMember = !caller.Manages(found.Value.User);
+        var omitsPersonal =
+            isMember && collection.Kind == CollectionKind.Calendar && await shares.WasPersonalAsync(collection.Mailbox);
         return _slots.TryTake(caller.Tenant)
             ? new CollectionDownload(store, collection, new CollectionFile(collection))
             {
                 IsAttachment = true,
+                OmitsPersonalEvents = omitsPersonal,
                 Tenant = found.Value.User.Tenant,
                 Ended = () => _slots.Release(caller.Tenant),
             }

@@ -5,7 +5,9 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Scheduling;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Calendars.Files;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
@@ -14,7 +16,7 @@ namespace MailCluster.Calendars.Scheduling;
 /// <summary>Applies an iMIP message to its recipient's calendar, and files it in the scheduling inbox.</summary>
 internal sealed class InvitationReceiver(
     IBodyStore bodies, ICollectionStore store, CollectionChanges changes, CalendarUsers users, RecipientRoutes routes,
-    MailboxQuotas quotas, TimeProvider time) : IInvitationReceiver, IDisposable
+    MailboxQuotas quotas, ICollectionShareStore shares, TimeProvider time) : IInvitationReceiver, IDisposable
 {
     /// <summary>Only the start of a larger message is read. Calendar parts come before the attachments.</summary>
     private const int MaxMessageBytes = 8 << 20;
@@ -138,6 +140,7 @@ internal sealed class InvitationReceiver(
                 {
                     Condition = ItemCondition.Unchanged(copy?.Item),
                     ScheduleTag = result.OnlyAnswers ? ScheduleTagChange.Keep : ScheduleTagChange.Renew,
+                    Properties = await PropertiesOfAsync(row.Mailbox, copy?.Item, changed),
                 }),
                 Mail = method == "REPLY" && write.Writes.IsEmpty
                     ? await RefreshAsync(row.Mailbox, changed, own, sender)
@@ -152,6 +155,18 @@ internal sealed class InvitationReceiver(
             ? write.Writes
             : write.Writes.Add(InboxItem(row, data, message.Calendar));
         return (outcome!, write with { Writes = [.. writes, .. notes.Add(message, outcome!.Cancellations)] });
+    }
+
+    /// <summary>A private meeting that reaches a mailbox after its conversion belongs to the team.</summary>
+    private async ValueTask<ImmutableDictionary<string, string>?> PropertiesOfAsync(
+        MailboxId mailbox, CollectionItem? stored, CalendarObject meeting)
+    {
+        if (stored is null && PublishedView.IsPrivate(meeting.Root) && await shares.WasPersonalAsync(mailbox))
+        {
+            return TeamEvents.PropertiesOf(null, isPrivate: true);
+        }
+
+        return null;
     }
 
     /// <summary>The name comes from the queue id, so a repeated delivery replaces the item.</summary>

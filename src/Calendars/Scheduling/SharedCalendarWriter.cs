@@ -31,7 +31,8 @@ internal sealed class SharedCalendarWriter(
         {
             var (data, before) =
                 (CalendarObject.Load(put.Data), stored is null ? null : CalendarObject.Load(stored.Data));
-            if (!shared.ShowsPrivate && PublishedView.IsPrivate(data.Root))
+            var isPrivate = PublishedView.IsPrivate(data.Root);
+            if (isPrivate && !shared.ShowsPrivate)
             {
                 // The writer could neither see nor correct the event afterwards.
                 return new(Failed) { Denial = "Only the calendar's owner can make an event private or confidential." };
@@ -47,6 +48,11 @@ internal sealed class SharedCalendarWriter(
             SharedView.KeepAlarms(data, before);
             var isModified = !data.Root.ToBytes().AsSpan().SequenceEqual(put.Data);
             var edited = put with { Data = isModified ? data.Root.ToCrLfBytes() : put.Data, Condition = condition };
+            if (shared.WasPersonal)
+            {
+                edited = edited with { Properties = TeamEvents.PropertiesOf(stored, isPrivate) };
+            }
+
             var write = await scheduler.PutAsync(
                 OwnerOf(shared, writer), shared.Collection, edited, data, stored, writer);
             return write with { IsModified = write.IsModified || isModified, ConflictingPath = null };

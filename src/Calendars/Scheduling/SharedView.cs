@@ -17,7 +17,8 @@ internal static class SharedView
     {
         var root = CalendarObject.Load(item.Data).Root;
         var view = new PublishedView(shared.OwnerAddress, null);
-        var isPrivate = !shared.ShowsPrivate && PublishedView.IsPrivate(root);
+        var showsPrivate = shared.ShowsPrivate && (!shared.WasPersonal || TeamEvents.IsMarked(item));
+        var isPrivate = !showsPrivate && PublishedView.IsPrivate(root);
         if (!shared.ShowsDetails)
         {
             view.ShowBusyTimes(root);

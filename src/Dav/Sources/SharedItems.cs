@@ -47,6 +47,9 @@ internal sealed class SharedItems(SharedCollection shared, StoredItems stored) :
     private static CollectionItem WithoutProperties(CollectionItem item) =>
         item.Properties.IsEmpty ? item : item with { Properties = item.Properties.Clear() };
 
-    private CollectionItem? ViewOf(CollectionItem item) =>
-        EditsItems ? SharedView.Of(shared, WithoutProperties(item)) : WithoutProperties(item);
+    private CollectionItem? ViewOf(CollectionItem item)
+    {
+        var view = EditsItems ? SharedView.Of(shared, item) : item;
+        return view is null ? null : WithoutProperties(view);
+    }
 }

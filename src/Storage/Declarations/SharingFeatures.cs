@@ -85,8 +85,9 @@ internal static class SharingFeatures
         },
         new(
             "shared mailbox",
-            OwnRow(OwnerKind.User, Authority.Tenant, Flag("is_shared").Or(0), Flag("copies_sent").Or(0))
-                with { Import = ImportScope.MailboxKind })
+            OwnRow(
+                OwnerKind.User, Authority.Tenant, Flag("is_shared").Or(0), Flag("copies_sent").Or(0),
+                Flag("was_personal").Or(0)) with { Import = ImportScope.MailboxKind })
         {
             Conversion = Conversion.Unaffected("the conversion itself sets it"),
         },

@@ -36,7 +36,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
     private const string Changed = "UPDATE account SET credential_version = credential_version + 1, ";
     private const string OfUser = " WHERE id = $1 AND domain = $2";
 
-    private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3" + OfUser;
+    private const string SetLogin = Changed + "directory_no_login = $3, is_shared = $3, was_personal = $3" + OfUser;
 
     private const string SetName = "UPDATE account SET display_name = $3, folded_name = $4" + OfUser;
 

@@ -199,7 +199,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         foreach (var sql in (string[])
         [
             "UPDATE account SET directory_key = 'guid', directory_suspended = 1, directory_no_login = 1, "
-                + "contained = 1, is_shared = 1, copies_sent = 1, "
+                + "contained = 1, is_shared = 1, copies_sent = 1, was_personal = 1, "
                 + $"must_change_password = 1, retention_days = 400 WHERE folded = 'dee' AND {OfTenant}",
             "UPDATE alias SET from_directory = 1, from_group = 1 WHERE folded = 'staff' "
                 + "AND domain = (SELECT id FROM domain WHERE name = $1)",

@@ -22,7 +22,7 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
     public const string Grants =
         "SELECT coalesce(c.id, $4), c.kind, c.name, c.version, c.floor, c.items, c.octets, c.tombstones, c.properties, "
         + $"s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerState}, s.kind, s.name, s.rights, s.grantee, "
-        + "o.display_name, coalesce(w.is_hidden, 0), coalesce(w.properties, '') "
+        + "o.display_name, coalesce(w.is_hidden, 0), coalesce(w.properties, ''), o.was_personal "
         + $"FROM {ShareSql.GrantsThenOwners} "
         + "LEFT JOIN collection c ON c.mailbox = s.mailbox AND c.kind = $2 AND (s.kind = 1 OR c.name = s.name) "
         + "LEFT JOIN collection_view w ON w.account = $1 AND w.mailbox = s.mailbox "
@@ -79,6 +79,11 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
             AddView + "UPDATE SET is_hidden = 1", reader.Value, collection.Mailbox.Value, collection.Id, 1L, ""),
         CancellationToken.None).ConfigureAwait(false);
 
+    public async ValueTask<bool> WasPersonalAsync(MailboxId mailbox) => await engine.ReadAsync(
+        session => session.NumberAsync(
+            "SELECT was_personal FROM account WHERE id = $1 AND is_shared <> 0", mailbox.Value),
+        CancellationToken.None).ConfigureAwait(false) == 1;
+
     /// <summary>Shows all hidden collections again, and returns their number.</summary>
     public Task<int> UnhideAsync(AccountId reader, CancellationToken cancellationToken) => engine.WriteAsync(
         session => session.RunAsync(
@@ -93,6 +98,6 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
             row.IsNull(16) ? null : PersonName.Clean(row.Text(16)),
             kind != ShareKind.Mailbox && new Grantee(row.Number(15)).IsUser,
             row.IsNull(1) ? Collection.Defaults(owner)[(int)row.Number(0)] : CollectionStore.ReadCollection(owner, row),
-            row.Number(17) != 0, CollectionSql.Properties(row.Text(18)));
+            row.Number(17) != 0, CollectionSql.Properties(row.Text(18)), WasPersonal: row.Number(19) != 0);
     }
 }

@@ -10,8 +10,10 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
 {
     private const int LockAttemptsMax = 20;
 
-    private const string SetShared = "UPDATE account SET is_shared = $3, credential_version = credential_version + 1 "
-        + "WHERE id = $1 AND tenant = $2 AND is_shared <> $3";
+    private const string SetShared = """
+        UPDATE account SET is_shared = $3, was_personal = $3, credential_version = credential_version + 1
+        WHERE id = $1 AND tenant = $2 AND is_shared <> $3
+        """;
 
     /// <returns>Conflict if the tenant has reached its user limit.</returns>
     public Task<DirectoryChange> AddAsync(

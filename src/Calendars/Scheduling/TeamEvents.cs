@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Collections;
+using MailCluster.Calendars.Files;
+
+namespace MailCluster.Calendars.Scheduling;
+
+/// <summary>
+/// Tells a team's private events from those of the person whose mailbox it has taken over. The team's have a mark, so
+/// an event that is restored, imported or updated by its organizer stays hidden.
+/// </summary>
+internal static class TeamEvents
+{
+    /// <summary>No client can set or read this property, because the keys of theirs contain a namespace.</summary>
+    private const string Key = "team";
+
+    public static bool IsMarked(CollectionItem item) => item.Properties.ContainsKey(Key);
+
+    /// <summary>Returns the properties of an event that the team writes or receives.</summary>
+    public static ImmutableDictionary<string, string> PropertiesOf(CollectionItem? stored, bool isPrivate)
+    {
+        var properties = stored?.Properties ?? ImmutableDictionary<string, string>.Empty;
+        return isPrivate ? properties.SetItem(Key, "1") : properties.Remove(Key);
+    }
+
+    /// <param name="item">An item of a calendar, with its data.</param>
+    public static bool IsPersonal(CollectionItem item) =>
+        !IsMarked(item) && PublishedView.IsPrivate(CalendarObject.Load(item.Data).Root);
+}
