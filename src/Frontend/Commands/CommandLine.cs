@@ -3,11 +3,13 @@ using MailCluster.Actors;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Languages;
 using MailCluster.Admin.Moves;
+using MailCluster.Admin.Upgrades;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Commands.Sendmail;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Upgrades;
 using MailCluster.Import.Commands;
 
 namespace MailCluster.Frontend.Commands;
@@ -87,6 +89,7 @@ internal static class CommandLine
         var admin = new AdminCommands(terminal);
         admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
         admin.AddToGroup(MoveCommand.Name, MoveVerifyCommand.Make);
+        admin.AddToGroup(UpgradeCommand.Name, (_, _) => UpgradeCheckCommand.Make(terminal, TimeProvider.System));
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;

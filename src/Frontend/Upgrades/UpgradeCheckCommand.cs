@@ -1,0 +1,161 @@
+using System.CommandLine;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Commands;
+using MailCluster.Admin.Upgrades;
+using MailCluster.Frontend.Options;
+using MailCluster.Remote.Certificates;
+using MailCluster.Storage;
+using MailCluster.Storage.Backups;
+using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Stores;
+using MailCluster.Storage.Upgrades;
+
+namespace MailCluster.Frontend.Upgrades;
+
+/// <summary>Reports what this version would do with a store. It only reads, so old nodes can keep running.</summary>
+internal sealed class UpgradeCheckCommand(TimeProvider time, CancellationToken cancellationToken)
+{
+    private readonly UpgradeReport _report = new();
+
+    public static Command Make(Terminal terminal, TimeProvider time)
+    {
+        var data = new Option<string?>("--data") { Description = "The data directory; overrides Node.DataDirectory" };
+        var json = JsonOption.ForObject(terminal);
+        var command = new Command(
+            "check",
+            "Shows what an upgrade to this program would change, and changes nothing. Exits with 0 if a node could "
+                + "start, 78 if the configuration is invalid, and otherwise 1")
+        {
+            data, json,
+        };
+        command.SetExamples("upgrade check --config /etc/mailcluster/mailcluster.json", "upgrade check --json");
+        command.SetAction(async (arguments, cancellationToken) =>
+        {
+            var file = AdminTarget.ConfigurationOf(arguments.GetValue<string?>("--config"));
+            var check = new UpgradeCheckCommand(time, cancellationToken);
+            var report = await check.RunAsync(file, arguments.GetValue(data));
+            json.PrintOr(arguments, report, UpgradeReportJson.Default.UpgradeReport, () => report.Print(terminal));
+            return ExitCodeOf(report);
+        });
+        return command;
+    }
+
+    private static int ExitCodeOf(UpgradeReport report) => report switch
+    {
+        { ConfigurationValid: false } => ExitCode.Configuration,
+        { Problems: [] } => ExitCode.Done,
+        _ => ExitCode.Refused,
+    };
+
+    private async Task<UpgradeReport> RunAsync(string? file, string? dataDirectory)
+    {
+        if (dataDirectory is "")
+        {
+            throw new CommandException(ExitCode.Usage, "--data needs a path.");
+        }
+
+        try
+        {
+            var loaded = ConfigurationLoader.Load(file, dataDirectory);
+            _report.Warnings.AddRange(loaded.Advice);
+            await using var store = await OpenAsync(loaded.Options);
+            await CheckStoreAsync(store, loaded.Options);
+        }
+        catch (ConfigurationFaultException invalid)
+        {
+            _report.ConfigurationValid = false;
+            _report.Problems.AddRange(invalid.Faults.Select(static fault => fault.ToString()));
+        }
+        catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)
+        {
+            _report.Problems.Add(failure.Message);
+        }
+
+        return _report;
+    }
+
+    private async Task<StoreInspection> OpenAsync(MailClusterOptions options)
+    {
+        var directory = Path.GetFullPath(options.Node.DataDirectory);
+        if (options.Store.Kind == StoreKind.Sqlite)
+        {
+            return SqliteInspection.Open(directory) ?? throw new StoreOpenException(
+                $"There is no readable store in {directory}. Check --config, or run this with sudo.");
+        }
+
+        return await PostgresInspection.OpenAsync(
+            options.Store.ConnectionString, options.Node.Name, directory, time, cancellationToken);
+    }
+
+    private async Task CheckStoreAsync(StoreInspection store, MailClusterOptions options)
+    {
+        if (store.Version == 0)
+        {
+            throw new StoreOpenException($"{store.Description} is empty, so there is nothing to upgrade.");
+        }
+
+        if (store.Version > store.NewestVersion)
+        {
+            throw new StoreOpenException($"{store.Description} needs a newer version of MailCluster.");
+        }
+
+        _report.Store = store.Description;
+        _report.Migrations = store.NewestVersion - store.Version;
+        _report.CanGoBackTo = store.Schema.HasWayBack ? Release.Previous.Name : null;
+        if (store.Schema.HasWayBack && options.Upgrade != UpgradeSettings.Default)
+        {
+            _report.Warnings.Add($"{Release.Previous.Name} refuses the section Upgrade. Remove it before you go back.");
+        }
+
+        await CheckStartAsync(store, new StartCheck(options, time));
+        var tooOld = await store.ReadAsync(
+            session => PostgresMigrator.ListTooOldNodesAsync(session, store.Schema), cancellationToken);
+        if (!tooOld.IsEmpty)
+        {
+            _report.Problems.Add($"These nodes cannot run beside this version: {string.Join(", ", tooOld)}. "
+                + $"Upgrade them to {Release.Previous.Name} first, or stop them all.");
+        }
+
+        _report.Changes = await FindChangesAsync(store);
+    }
+
+    /// <summary>The ports are not checked, because the old node holds them.</summary>
+    private async Task CheckStartAsync(StoreInspection store, StartCheck check)
+    {
+        try
+        {
+            check.CheckFiles();
+            _ = await store.ReadAsync(CheckAsync, cancellationToken);
+        }
+        catch (Exception failure) when (
+            failure is StoreOpenException or CertificateException or IOException or UnauthorizedAccessException)
+        {
+            _report.ConfigurationValid = false;
+            _report.Problems.Add(failure.Message);
+        }
+
+        async ValueTask<bool> CheckAsync(ISqlSession session)
+        {
+            await check.CheckStoreAsync(session, store.Schema);
+            return true;
+        }
+    }
+
+    private async Task<List<AffectedReport>> FindChangesAsync(StoreInspection store)
+    {
+        var columns = await BackupSchema.ReadAsync(store, cancellationToken);
+        var accounts = new AffectedAccounts(store, columns, cancellationToken);
+        List<AffectedReport> found = [];
+        foreach (var change in BehaviourChange.All.Where(change => change.AppliesTo(store.Schema)))
+        {
+            string[] names = [.. (await change.FindAsync(accounts)).Order(StringComparer.Ordinal)];
+            if (names.Length > 0)
+            {
+                found.Add(new(change.Id, change.Description, change.Remedy, names));
+            }
+        }
+
+        return found;
+    }
+}
