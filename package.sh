@@ -71,7 +71,7 @@ else
   "$program" completion zsh >"$root/usr/share/zsh/vendor-completions/_mailcluster"
   "$program" completion fish >"$root/usr/share/fish/vendor_completions.d/mailcluster.fish"
   install -d "$root/DEBIAN"
-  install -m 0755 deploy/debian/postinst deploy/debian/prerm deploy/debian/postrm "$root/DEBIAN"
+  install -m 0755 deploy/debian/{preinst,postinst,prerm,postrm} "$root/DEBIAN"
   echo /etc/mailcluster/mailcluster.json >"$root/DEBIAN/conffiles"
   sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$debian/" \
     -e "s/@SIZE@/$(du -sk --apparent-size "$root" | cut -f1)/" deploy/debian/control >"$root/DEBIAN/control"

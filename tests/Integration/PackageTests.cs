@@ -55,8 +55,24 @@ public sealed partial class PackageTests
         read_first
         send restored
         inside mailcluster backup /root/mail.db
-        kill $node
+
+        # An upgrade never replaces the file of a running node. This systemctl reports the file that it has stopped.
+        if inside dpkg --install /tmp/mailcluster.deb; then exit 1; fi
+        mkdir -p "$view/run/systemd/system"
+        cat >"$view/usr/local/sbin/systemctl" <<END
+        #!/bin/sh
+        case \$1 in
+          is-active) echo active ;;
+          stop) echo "stopped \$(readlink /proc/$node/exe)."; kill $node
+            while [ -e /proc/$node/exe ]; do sleep 0.1; done ;;
+          *) echo "systemctl \$*" ;;
+        esac
+        END
+        chmod +x "$view/usr/local/sbin/systemctl"
+        inside env PATH="/usr/local/sbin:$PATH" dpkg --install /tmp/mailcluster.deb
+        rm -r "$view/run/systemd/system" "$view/usr/local/sbin/systemctl"
         wait $node
+
         rm "$view"/var/lib/mailcluster/mailcluster.db*
         inside mailcluster restore /root/mail.db
         start
@@ -153,6 +169,9 @@ public sealed partial class PackageTests
             Made("mailcluster-sendmail_*.deb"));
         Assert.True(day.ExitCode == 0, day.Output);
         Assert.Contains("Subject: a package", day.Output, StringComparison.Ordinal);
+        Assert.Matches(
+            @"(?s)runs a node outside.*stopped /usr/lib/mailcluster/mailcluster\..*systemctl --no-block start",
+            day.Output);
         Assert.Contains("Subject: restored", day.Output, StringComparison.Ordinal);
         Assert.Contains("Subject: from cron", day.Output, StringComparison.Ordinal);
         Assert.Contains("Mail is still in /var/lib/mailcluster", day.Output, StringComparison.Ordinal);
