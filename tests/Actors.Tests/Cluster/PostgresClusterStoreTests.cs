@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared.Cluster;
@@ -17,6 +18,8 @@ namespace MailCluster.Actors.Tests.Cluster;
 /// </summary>
 public sealed class PostgresClusterStoreTests : IAsyncLifetime
 {
+    private const int Wire = WireFrames.Version;
+
     private const string Waits =
         "SELECT EXISTS (SELECT FROM pg_locks l JOIN pg_database d ON d.oid = l.database "
         + "WHERE d.datname = current_database() AND l.locktype = 'advisory' AND NOT l.granted "
@@ -73,10 +76,10 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     public async Task A_node_row_stores_its_details_and_its_state_only_advances()
     {
         var store = Connect();
-        var answer = await store.JoinAsync(new("Mail1.Example", "10.0.0.1:7000", "1.2.3", 4), s_lease, s_none);
+        var answer = await store.JoinAsync(new("Mail1.Example", "10.0.0.1:7000", "1.2.3", Wire), s_lease, s_none);
         var row = await RowAsync(store, answer.Peer!.Value);
         Assert.Equal(
-            ("Mail1.Example", "10.0.0.1:7000", "1.2.3", 4, NodeState.Joining),
+            ("Mail1.Example", "10.0.0.1:7000", "1.2.3", Wire, NodeState.Joining),
             (row.Name, row.Address, row.Version, row.WireVersion, row.State));
         Assert.True(await store.SetStateAsync(row.Peer, NodeState.Up, s_none));
         Assert.True(await store.SetStateAsync(row.Peer, NodeState.Draining, s_none));
@@ -92,7 +95,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     {
         var store = Connect();
         var first = await JoinAsync(store, "a");
-        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", 4), s_lease, s_none);
+        var refused = await store.JoinAsync(new("A", "10.0.0.2:7000", "1", Wire), s_lease, s_none);
         Assert.Null(refused.Peer);
         Assert.Contains("a:7000", refused.Refusal, StringComparison.Ordinal);
         await ExpireAsync(first);
@@ -107,7 +110,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     public async Task Only_one_concurrent_join_under_the_same_name_succeeds()
     {
         var joins = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => Connect()).Select(
-            store => store.JoinAsync(new("a", "a:7000", "1", 4), s_lease, s_none)));
+            store => store.JoinAsync(new("a", "a:7000", "1", Wire), s_lease, s_none)));
         Assert.Single(joins, join => join.Peer is not null);
         Assert.Equal(5, joins.Count(join => join.Refusal is not null));
     }
@@ -185,51 +188,39 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
     [Fact]
     public async Task Old_version_nodes_block_the_migration_and_cannot_rejoin_after_it()
     {
-        // Recreate the previous version's schema, with one node running.
-        await _engine.ExecuteAsync(OldSpool.UndoPostgresIndex + OldSpool.Undo);
-        await _engine.ExecuteAsync(
-            "DROP TABLE message_cache, trace_block, traffic; DROP INDEX domain_tenant, account_tenant; ALTER TABLE tenant "
-            + "DROP COLUMN total_octets, DROP COLUMN users_max, DROP COLUMN is_suspended; "
-            + "ALTER TABLE message DROP COLUMN removed; ALTER TABLE mailbox DROP COLUMN removed_octets; "
-            + "ALTER TABLE account DROP COLUMN removed, DROP COLUMN removed_from; DROP FUNCTION trim_removed; "
-            + "DROP INDEX account_without_keys; ALTER TABLE account "
-            + "DROP COLUMN foreign_hash, DROP COLUMN app_passwords; "
-            + "ALTER TABLE message DROP COLUMN changed, DROP COLUMN keywords; ALTER TABLE folder "
-            + "DROP COLUMN special_use, DROP COLUMN recent_from; CREATE TABLE message_keyword (mailbox bigint); "
-            + "DROP TABLE subscription; DELETE FROM id_block WHERE kind = 'uidvalidity'; "
-            + "DELETE FROM schema_version WHERE version >= 8; ALTER TABLE node DROP CONSTRAINT node_speaks_akka; "
-            + "ALTER TABLE node DROP COLUMN unreached; INSERT INTO node (name, incarnation, address, state, lease_until, "
-            + "version, wire_version) VALUES ('old', 1, 'old:7000', 1, clock_timestamp() + interval '1 hour', '0', 1)");
+        await _engine.RewindAsync("akka");
+        await _engine.JoinAsync("old", wireVersion: 1);
         var refused = await Assert.ThrowsAsync<OldNodesException>(OpenAsync);
         Assert.Contains("old", refused.Message, StringComparison.Ordinal);
         Assert.Equal(7, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await _engine.ExecuteAsync("UPDATE node SET lease_until = clock_timestamp()");
-        Assert.Equal(81, (await OpenAsync()).Migrations);
-        Assert.Equal(88, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Equal(PostgresMigrator.NewestVersion - 7, (await OpenAsync()).Migrations);
+        Assert.Equal(
+            PostgresMigrator.NewestVersion, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(
             () => Connect().JoinAsync(new("old", "old:7000", "0", 2), s_lease, s_none));
-        Assert.Contains("needs MailCluster 0.7 or newer", late.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.9 or newer", late.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_node_of_0_6_beside_nodes_of_0_7_blocks_the_migration_and_cannot_renew_after_it()
+    public async Task A_node_of_0_7_beside_nodes_of_0_8_blocks_the_migration_and_cannot_renew_after_it()
     {
-        var store = Connect();
-        var old = await JoinAsync(store, "old");
-        await JoinAsync(store, "newer");
-        await _engine.ExecuteAsync(
-            "UPDATE node SET wire_version = 3, version = '0.6.0' WHERE name = 'old'; "
-            + "DELETE FROM schema_version WHERE version > 61");
+        await _engine.RewindAsync("upgrade");
+        var old = await _engine.JoinAsync("old", wireVersion: 4);
+        await _engine.JoinAsync("newer", wireVersion: 5);
 
         var refused = await Assert.ThrowsAsync<OldNodesException>(OpenAsync);
-        Assert.Contains(": old (0.6.0). This version needs 0.7.0", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(61, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
+        Assert.Contains(": old (test). This version needs 0.8.0", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(0L, await _engine.ExecuteAsync("SELECT count(*) FROM schema_pending"));
 
+        await ExpireAsync(old);
+        await OpenAsync();
+        var store = Connect();
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(() => store.RenewAsync(old, s_lease, s_none));
-        Assert.Contains("needs MailCluster 0.7 or newer", late.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.8 or newer", late.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -517,7 +508,7 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
     private static async Task<NodePeer> JoinAsync(PostgresClusterStore store, string name)
     {
-        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", 4), s_lease, s_none);
+        var answer = await store.JoinAsync(new(name, $"{name}:7000", "1", Wire), s_lease, s_none);
         Assert.Null(answer.Refusal);
         await store.RenewAsync(answer.Peer!.Value, s_lease, s_none);
         return answer.Peer.Value;

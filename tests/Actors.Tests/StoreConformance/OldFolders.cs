@@ -7,12 +7,11 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 /// <summary>Mailboxes that an earlier version imported without their special folders, in both engines.</summary>
 internal static class OldFolders
 {
-    public static async Task AssertCompletedAsync(
-        Func<Task<IMailStore>> open, Func<string, Task> execute, string undoIndex)
+    public static async Task AssertCompletedAsync(IStoreEngine engine)
     {
         var token = TestContext.Current.CancellationToken;
         MailboxId imported, unused;
-        await using (var store = await open())
+        await using (var store = await engine.OpenAsync(TimeProvider.System))
         {
             (imported, unused) = (await store.AddUserAsync("ann"), await store.AddUserAsync("bob"));
             Assert.Equal(CommitOutcome.Committed, await store.CommitAsync(
@@ -21,9 +20,9 @@ internal static class OldFolders
                 new StoreOperation.InsertFolder(imported, new(4), "Sent", new(9), null)));
         }
 
-        await execute(undoIndex + OldSpool.Undo);
+        await engine.RewindAsync("outbound");
 
-        await using var opened = await open();
+        await using var opened = await engine.OpenAsync(TimeProvider.System);
         var folders = (await opened.Folders.ListAsync(imported, withCounts: false, token))!;
         Assert.Equal(
             ["INBOX", "Sent Items\\Sent", "SPAM\\Junk", "Sent", "Archive\\Archive", "Drafts\\Drafts", "Trash\\Trash"],

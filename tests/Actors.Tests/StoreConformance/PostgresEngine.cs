@@ -113,6 +113,8 @@ public sealed class PostgresEngine : IStoreEngine
             .GetAwaiter().GetResult();
     }
 
+    public Task RewindAsync(string migration) => OldSchema.ReplacePostgresAsync(this, migration);
+
     public Task<int> SweepAsync(IMailStore store) =>
         ((PostgresMailStore)store).Sweeper.SweepAsync(CancellationToken.None);
 

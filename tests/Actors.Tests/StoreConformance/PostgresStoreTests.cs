@@ -37,12 +37,10 @@ public sealed class PostgresStoreTests : IDisposable
     }
 
     [Fact]
-    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(
-        () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
+    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(_engine);
 
     [Fact]
-    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(
-        () => _engine.OpenAsync(TimeProvider.System), _engine.ExecuteAsync, OldSpool.UndoPostgresIndex);
+    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(_engine);
 
     [Fact]
     public async Task The_sending_limit_is_exact_across_two_concurrent_nodes()
@@ -203,7 +201,7 @@ public sealed class PostgresStoreTests : IDisposable
     public async Task A_schema_change_that_waits_for_a_table_holds_up_no_mail()
     {
         var connection = await _engine.ConnectionAsync();
-        await _engine.ExecuteAsync(OldSpool.UndoPostgresIndex + OldSpool.Undo);
+        await _engine.RewindAsync("outbound");
         await using var other = new NpgsqlConnection(connection);
         await other.OpenAsync(Token);
         var vacuum = await other.BeginTransactionAsync(Token);
@@ -219,7 +217,8 @@ public sealed class PostgresStoreTests : IDisposable
         await _engine.ExecuteAsync(
             "BEGIN; SET LOCAL lock_timeout = 1500; LOCK TABLE spool IN ROW EXCLUSIVE MODE; COMMIT");
         await vacuum.RollbackAsync(Token);
-        Assert.Equal(75, (await opening).Migrations);
+        Assert.Equal(
+            PostgresMigrator.NewestVersion - OldSchema.Before("outbound", "Postgres"), (await opening).Migrations);
     }
 
     [Fact]

@@ -55,8 +55,7 @@ public sealed class PostgresRestoreTests() : RestoreSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class PostgresUsageTests() : UsageSuite(
-    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
-    OldSpool.UndoPostgresIndex);
+    new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class PostgresLargeChangeTests() : LargeChangeSuite(
     new PostgresEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

@@ -156,8 +156,6 @@ public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine
         Assert.Equal([IndexVerdict.RuledOut], (await FindAsync(alice, "world", bodies)).Distinct());
     }
 
-    protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoPostgresIndex + statement);
-
     protected override Task RunSqlAsync(string statements) => ((PostgresEngine)Engine).ExecuteAsync(statements);
 
     private static IndexedText Hello(BodyId body) => new(body, TextTerms.Of(["hello"]));

@@ -53,6 +53,14 @@ public sealed class SqliteEngine : IStoreEngine
         }
     }
 
+    public Task RewindAsync(string migration)
+    {
+        var from = DataDirectory;
+        _generation++;
+        OldSchema.CopySqlite(from, DataDirectory, migration);
+        return Task.CompletedTask;
+    }
+
     public Task<int> SweepAsync(IMailStore store) =>
         ((SqliteMailStore)store).Sweeper.SweepAsync(CancellationToken.None);
 

@@ -101,7 +101,7 @@ public sealed class SqliteStoreTests : IDisposable
 
         Assert.Equal(8192, Scalar("PRAGMA page_size"));
         Assert.Equal(2, Scalar("PRAGMA auto_vacuum"));
-        Assert.Equal(74, Scalar("SELECT count(*) FROM schema_version"));
+        Assert.Equal(Migrator.NewestVersion, Scalar("SELECT count(*) FROM schema_version"));
         Assert.True(File.Exists(DatabasePath + "-wal"));
     }
 
@@ -116,38 +116,7 @@ public sealed class SqliteStoreTests : IDisposable
             await store.DeliverAsync(mailbox, 2, new string('a', 30));
         }
 
-        Execute(OldSpool.UndoSqliteIndex);
-        Execute(
-            """
-            DROP TABLE trace_block; DROP TABLE traffic; DROP INDEX domain_tenant; DROP INDEX account_tenant;
-            ALTER TABLE tenant DROP COLUMN total_octets; ALTER TABLE tenant DROP COLUMN users_max;
-            ALTER TABLE tenant DROP COLUMN is_suspended;
-            DROP INDEX tenant_retention; DROP INDEX domain_retention; DROP INDEX account_retention;
-            ALTER TABLE tenant DROP COLUMN storage_octets; ALTER TABLE tenant DROP COLUMN warning_percent;
-            ALTER TABLE tenant DROP COLUMN retention_days; ALTER TABLE domain DROP COLUMN storage_octets;
-            ALTER TABLE domain DROP COLUMN warning_percent; ALTER TABLE domain DROP COLUMN retention_days;
-            ALTER TABLE account DROP COLUMN storage_octets; ALTER TABLE account DROP COLUMN warning_percent;
-            ALTER TABLE account DROP COLUMN retention_days; ALTER TABLE mailbox DROP COLUMN is_warned;
-            ALTER TABLE folder DROP COLUMN octets; ALTER TABLE folder DROP COLUMN oldest;
-            ALTER TABLE spool DROP COLUMN traits; DROP TABLE history;
-            DROP INDEX message_removed; DROP INDEX account_removed; ALTER TABLE message DROP COLUMN removed;
-            ALTER TABLE mailbox DROP COLUMN removed_octets; ALTER TABLE account DROP COLUMN removed;
-            ALTER TABLE account DROP COLUMN removed_from;
-            DROP INDEX account_without_keys;
-            ALTER TABLE account DROP COLUMN foreign_hash; ALTER TABLE account DROP COLUMN app_passwords;
-            DROP INDEX message_changed; ALTER TABLE message DROP COLUMN changed;
-            ALTER TABLE message DROP COLUMN keywords; CREATE TABLE message_keyword (mailbox INTEGER);
-            ALTER TABLE folder DROP COLUMN special_use; ALTER TABLE folder DROP COLUMN recent_from;
-            DROP TABLE subscription; DELETE FROM id_block WHERE kind = 'uidvalidity';
-            DROP TRIGGER message_cache_goes_with_its_body; DROP TABLE message_cache;
-            DROP TABLE auto_replied; DROP TABLE auto_reply; DROP TABLE signing_key; DROP TABLE sent_recipients;
-            DROP TABLE domain_trouble; DROP INDEX spool_queue; DROP INDEX spool_untold; DROP INDEX spool_held;
-            ALTER TABLE spool DROP COLUMN destination; ALTER TABLE spool DROP COLUMN marks;
-            ALTER TABLE spool DROP COLUMN forwarded_by; ALTER TABLE tenant DROP COLUMN dmarc;
-            ALTER TABLE tenant DROP COLUMN search_index; DROP TABLE sts_policy;
-            DELETE FROM schema_version WHERE version >= 4;
-            """);
-        File.Delete(Path.Combine(_engine.DataDirectory, "store.position"));
+        await _engine.RewindAsync("quota");
 
         await using var upgraded = await _engine.OpenAsync(TimeProvider.System);
         var quotas = upgraded.Quotas;
@@ -174,24 +143,10 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
-    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(
-        () => _engine.OpenAsync(TimeProvider.System),
-        statements =>
-        {
-            Execute(statements);
-            return Task.CompletedTask;
-        },
-        OldSpool.UndoSqliteIndex);
+    public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(_engine);
 
     [Fact]
-    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(
-        () => _engine.OpenAsync(TimeProvider.System),
-        statements =>
-        {
-            Execute(statements);
-            return Task.CompletedTask;
-        },
-        OldSpool.UndoSqliteIndex);
+    public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(_engine);
 
     [Fact]
     public async Task The_WAL_restarts_under_continuous_writes()

@@ -55,8 +55,7 @@ public sealed class SqliteRestoreTests() : RestoreSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class SqliteUsageTests() : UsageSuite(
-    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } },
-    OldSpool.UndoSqliteIndex);
+    new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });
 
 public sealed class SqliteLargeChangeTests() : LargeChangeSuite(
     new SqliteEngine { Configure = options => options with { Removed = RemovedSuite.Kept } });

@@ -80,8 +80,6 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
         Assert.Equal([IndexVerdict.RuledOut], await FindAsync(alice, "garbage", bodies));
     }
 
-    protected override Task UndoIndexAsync(string statement) => RunSqlAsync(OldSpool.UndoSqliteIndex + statement);
-
     protected override Task RunSqlAsync(string statements)
     {
         using var database = Open();

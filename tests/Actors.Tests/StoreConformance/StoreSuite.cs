@@ -29,4 +29,12 @@ public abstract class StoreSuite(IStoreEngine engine) : IAsyncLifetime
         await Store.DisposeAsync();
         Store = await Engine.OpenAsync(Time);
     }
+
+    /// <summary>Passes the store's data through the named migration and all later ones.</summary>
+    protected async Task MigrateFromAsync(string migration)
+    {
+        await Store.DisposeAsync();
+        await Engine.RewindAsync(migration);
+        Store = await Engine.OpenAsync(Time);
+    }
 }

@@ -19,6 +19,9 @@ public interface IStoreEngine : IDisposable
     /// <summary>Simulates a power loss. The next open sees what would have survived.</summary>
     void Crash();
 
+    /// <summary>Gives the closed store the schema from before the named migration, with the same data.</summary>
+    Task RewindAsync(string migration);
+
     /// <summary>The bytes that the engine has allocated outside the managed heap.</summary>
     long NativeOctets { get; }
 

@@ -216,10 +216,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
         var alice = await Store.AddUserAsync();
         var bodies = await DeliverAsync(1, alice);
         await Store.MessageCache.WriteAsync([new(bodies[0], signature, [1])], Token);
-        await UndoIndexAsync(
-            "DELETE FROM schema_version "
-            + "WHERE version >= (SELECT min(version) FROM schema_version WHERE name LIKE '%text_index%')");
-        await CrashAsync();
+        await MigrateFromAsync("text_index");
 
         Assert.Empty(await Store.MessageCache.ReadAsync(signature, bodies, Token));
         Assert.Equal("text", await Store.TextAsync(bodies[0]));
@@ -237,18 +234,12 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
                 alice, FolderId.Inbox, [new(1), new(2)], default, MessageAttributes.Seen | MessageAttributes.Deleted,
                 0, 0, new ModSeq(10), null),
             new StoreOperation.RaiseRecent(alice, FolderId.Inbox, new Uid(5))));
-        await UndoIndexAsync(
-            "DELETE FROM schema_version "
-            + "WHERE version >= (SELECT min(version) FROM schema_version WHERE name LIKE '%text_index%')");
-        await CrashAsync();
+        await MigrateFromAsync("text_index");
 
         Assert.Equal(new(5, 3, 2, 1, 25), await Store.Folders.CountAsync(alice, FolderId.Inbox, Token));
     }
 
     protected abstract Task RunSqlAsync(string statements);
-
-    /// <summary>Drops the objects created by the index migration, then runs the statement.</summary>
-    protected abstract Task UndoIndexAsync(string statement);
 
     /// <summary>Creates bodies and delivers each once per listed mailbox. Message numbers start at 1.</summary>
     protected async Task<BodyId[]> DeliverAsync(int count, params MailboxId[] mailboxes)

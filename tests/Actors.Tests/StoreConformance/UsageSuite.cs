@@ -7,7 +7,7 @@ using Xunit;
 namespace MailCluster.Actors.Tests.StoreConformance;
 
 /// <summary>Totals of tenants and domains are exact, and neither they nor retention visit every account.</summary>
-public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : StoreSuite(engine)
+public abstract class UsageSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private const int Month = 202612;
 
@@ -75,9 +75,8 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         await Store.DeliverAsync(alice, 1, new string('a', 100));
         await Store.DeliverAsync(bob, 1, new string('b', 50));
         await AddTrafficAsync([alice, bob]);
-        await UndoMigrationsAsync();
 
-        await CheckAsync(2, 2, 150, CrashAsync());
+        await CheckAsync(2, 2, 150, MigrateFromAsync("outbound"));
         await AddTrafficAsync([alice]);
         await CheckAsync(2, 3, 151, Store.DeliverAsync(alice, 2, "x"));
         Assert.Equal(new MailTraffic(3, 30, 6, 60), Assert.Single(await ListAsync(new UsageScope.Tenants())).Traffic);
@@ -87,8 +86,7 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
     public async Task An_upgrade_turns_the_address_book_on_only_for_later_tenants()
     {
         await Store.AddUserAsync();
-        await UndoMigrationsAsync();
-        await CrashAsync();
+        await MigrateFromAsync("outbound");
 
         await Store.AddUserAsync("bob");
         await Store.Directory.AddDomainAsync("later", "later.test", Token);
@@ -161,14 +159,6 @@ public abstract class UsageSuite(IStoreEngine engine, string undoMigrations) : S
         {
             pages = await FindRetentionAsync(1, now, limit);
             Assert.Equal(scanned, pages.SelectMany(page => page).OrderBy(candidate => candidate.Mailbox.Value));
-        }
-    }
-
-    private async Task UndoMigrationsAsync()
-    {
-        foreach (var statement in (undoMigrations + OldSpool.Undo).Split(';', StringSplitOptions.TrimEntries))
-        {
-            _ = statement.Length > 0 ? await Engine.QueryAsync(statement) : null;
         }
     }
 
