@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.Integration.Upgrades;
 using MailCluster.Storage.Postgres;
 using MailCluster.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -10,7 +11,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>The upgrade from the real program of 0.7.0. It needs the history of the repository.</summary>
+/// <summary>Invariant I17, with the real program of 0.8.0. It needs the history of the repository.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "upgrades")]
 public sealed class RollingUpgradeTests
@@ -42,33 +43,25 @@ public sealed class RollingUpgradeTests
         ANALYZE account, alias, alias_target, message, spool;
         """;
 
-    private static readonly string Old = Path.Combine(Programs.Root, "artifacts/0.7.0/mailcluster");
-
     private readonly ITestOutputHelper _output;
 
     public RollingUpgradeTests(ITestOutputHelper output)
     {
         _output = output;
-        Assert.SkipUnless(File.Exists(Old), "tests/Integration/build-old.sh builds version 0.7.0");
+        Assert.SkipUnless(File.Exists(Programs.Previous), "tests/Integration/build-old.sh builds the previous release");
     }
 
     [Fact]
-    public async Task A_large_cluster_is_upgraded_under_load_without_a_lost_lease_or_a_failed_session()
+    public async Task A_large_cluster_goes_forward_back_and_forward_without_a_lost_lease_or_a_failed_session()
     {
         using OtherHosts hosts = new();
         Receiver far = hosts.Add("far.test");
         IPEndPoint closed = hosts.AddHost("late.test");
+        using UpgradeWitness witness = new(user: (2 * Users) + 1);
         using NodeCluster cluster = NodeCluster.Start(
-            2, 2 * Users,
-            settings =>
-            {
-                // Version 0.7.0 loses its default lease on a busy machine. The server's log shows shorter blocks.
-                settings.Root["Cluster"]!["LeaseDuration"] = "00:00:10";
-                settings.Program = Old;
-                hosts.Connect(settings);
-            },
-            isLoopback: true);
+            2, (2 * Users) + 1, settings => ConfigureOld(settings, hosts), isLoopback: true, lease: Lease.Default);
         cluster.Settings(1).SeedUsers = 0;
+        UpgradeWitness.AddTenants(cluster[1], cluster.Settings(1), sql => cluster.Execute(sql));
         cluster.Admin(1, "alias", "add", "away@example.test", "ann@far.test", "bob@late.test");
         cluster.Execute(LargeTables);
         cluster.Database.Configure("log_lock_waits = on", "deadlock_timeout = 1s");
@@ -76,19 +69,28 @@ public sealed class RollingUpgradeTests
         ClusterLoad load = new(cluster, seed: 6, Users);
 
         Send(cluster, "old");
-        load.Run(20);
-        Upgrade(cluster, 2);
+        await witness.WriteAndCheckAsync(cluster[1]);
+        await ReplaceAsync(2, Programs.MailCluster);
         await ApplySampleMigrationsAsync(cluster);
         Send(cluster, "mixed");
-        load.Run(20);
 
         // The old node reads these copies, which both nodes have written.
         AssertCopies(cluster[1], 4);
-        cluster.Admin(1, "user", "switches", Node.User(Users + 2), "--imap", "off");
-        Assert.Equal("ServiceUnavailable", await ListByJmapAsync(cluster[2], Users + 1));
-        Upgrade(cluster, 1);
+        Assert.Matches("still run 0.8.0: mx1", AdminCommand.Try(cluster[2], "upgrade", "finish").Output);
+        await ReplaceAsync(1, Programs.MailCluster);
+        UpgradeWitness.SetShorterDefault(cluster[1]);
+
+        await ReplaceAsync(2, Programs.Previous);
+        await ReplaceAsync(1, Programs.Previous);
+        witness.AssertLongerRetentionHolds(cluster[1]);
+
+        await ReplaceAsync(2, Programs.MailCluster);
+        await ReplaceAsync(1, Programs.MailCluster);
+        Assert.False(UpgradeWitness.IsFinished(cluster[2]));
+        cluster.Admin(1, "upgrade", "finish");
+        Assert.True(UpgradeWitness.IsFinished(cluster[2]));
+        await witness.WriteAndCheckAsync(cluster[2]);
         Send(cluster, "new");
-        load.Run(20);
         Receiver late = hosts.Listen(closed);
         cluster.Execute("DELETE FROM spool WHERE body = 1e12");
         load.End(_output);
@@ -100,14 +102,59 @@ public sealed class RollingUpgradeTests
 
         AssertCopies(cluster[1], 6);
         AssertCopies(cluster[2], 6);
-        Assert.Equal("12 Emails", await ListByJmapAsync(cluster[2], Users + 1));
-        Assert.Equal("Unauthorized", await ListByJmapAsync(cluster[2], Users + 2));
-        foreach (Receiver receiver in (Receiver[])[far, late])
+        AssertForwarded(far);
+        AssertForwarded(late);
+        AssertOldIsRefused(cluster[2], cluster.Settings(2));
+
+        async Task ReplaceAsync(int node, string program)
         {
-            Until.True(() => receiver.Taken.Length >= 6, "the forwarded and the queued copies have arrived");
-            Assert.Equal(6, receiver.Taken.Select(mail => Subject(mail.Text)).Distinct().Count());
-            Assert.DoesNotContain(
-                receiver.Taken, mail => mail.Text.Contains("X-Original-To", StringComparison.Ordinal));
+            Restart(cluster, node, program);
+            load.Run(20);
+            await witness.WriteAndCheckAsync(cluster[node]);
+        }
+    }
+
+    [Fact]
+    public async Task A_single_node_goes_forward_back_and_forward_under_load()
+    {
+        using Workplace workplace = new();
+        using OtherHosts hosts = new();
+        using UpgradeWitness witness = new(user: Users + 1);
+        Ledger ledger = new();
+        NodeSettings settings = new(workplace) { SeedUsers = Users + 1 };
+        ConfigureOld(settings, hosts);
+        int phases = 0;
+
+        await RunAsync(Programs.Previous, node => UpgradeWitness.AddTenants(node, settings, RunSql));
+        await RunAsync(Programs.MailCluster, UpgradeWitness.SetShorterDefault);
+        await RunAsync(Programs.Previous, witness.AssertLongerRetentionHolds);
+        await RunAsync(Programs.MailCluster, node => node.Admin("upgrade", "finish"));
+
+        using Node last = Node.Start(settings);
+        ledger.AssertKept(last, Users);
+        AssertOldIsRefused(last, settings);
+
+        void RunSql(string sql) => Tool.Run(
+            "sqlite3", "-cmd", ".timeout 30000", Path.Combine(workplace.DataDirectory, "mailcluster.db"), $"\n{sql}");
+
+        // The node is stopped while the clients are still at work.
+        async Task RunAsync(string program, Action<Node> step)
+        {
+            settings.Program = program;
+            using Node node = Node.Start(settings);
+            ledger.AssertKept(node, Users);
+            step(node);
+            await witness.WriteAndCheckAsync(node);
+            Senders senders = new(node, ledger, Users, ++phases);
+            Readers readers = new((_, _) => node.HasExited ? null : node, ledger, Users / 2, phases);
+            int acknowledged = ledger.Acknowledged;
+            int removed = ledger.Removed;
+            senders.Start();
+            readers.Start();
+            Until.True(() => ledger.Acknowledged > acknowledged + 100 && ledger.Removed > removed, "mail flows");
+            Assert.Equal(0, node.Stop());
+            senders.Stop();
+            readers.Stop();
         }
     }
 
@@ -117,7 +164,7 @@ public sealed class RollingUpgradeTests
         using Workplace workplace = new();
         using OtherHosts hosts = new();
         IPEndPoint closed = hosts.AddHost("late.test");
-        NodeSettings settings = new(workplace) { SeedUsers = 1, Program = Old };
+        NodeSettings settings = new(workplace) { SeedUsers = 1, Program = Programs.Previous };
         ImapNode.Configure(settings);
         hosts.Connect(settings);
         UpgradeMail mail = new(users: 1);
@@ -154,18 +201,36 @@ public sealed class RollingUpgradeTests
             ])
             .Select((text, at) => new MigrationScript(9000 + at, "sample", text));
         await new PostgresMigrator(connection, "test", default, NullLogger.Instance).RunAsync([.. scripts], token);
-        cluster.Execute("DELETE FROM schema_version WHERE name = 'sample'");
+        cluster.Execute("DELETE FROM schema_pending WHERE name = 'sample'");
     }
 
-    private static void Upgrade(NodeCluster cluster, int node)
+    private static void ConfigureOld(NodeSettings settings, OtherHosts hosts)
+    {
+        settings.Program = Programs.Previous;
+        UpgradeWitness.Configure(settings, hosts);
+    }
+
+    private static void AssertOldIsRefused(Node running, NodeSettings settings)
+    {
+        Assert.Equal(0, running.Stop());
+        settings.Program = Programs.Previous;
+        ToolResult refused = Node.Refused(settings);
+        Assert.Equal(71, refused.ExitCode);
+        Assert.Contains("Use a newer version", refused.Output, StringComparison.Ordinal);
+    }
+
+    private static void AssertForwarded(Receiver receiver)
+    {
+        Until.True(() => receiver.Taken.Length >= 6, "the forwarded and the queued copies have arrived");
+        Assert.Equal(6, receiver.Taken.Select(mail => Subject(mail.Text)).Distinct().Count());
+        Assert.DoesNotContain(receiver.Taken, mail => mail.Text.Contains("X-Original-To", StringComparison.Ordinal));
+    }
+
+    private static void Restart(NodeCluster cluster, int node, string program)
     {
         Assert.Equal(0, cluster[node].Stop());
         Assert.DoesNotMatch(LostLease, cluster[node].Log);
-        cluster.Settings(node).Program = Programs.MailCluster;
-        cluster.Settings(node).Root["Cluster"]!.AsObject().Remove("LeaseDuration");
-        cluster.Settings(node).Root["Jmap"] = JsonNode.Parse("""{ "Enabled": true, "AllowPlainHttp": true }""");
-        cluster.Settings(node).Root["Web"] =
-            JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        cluster.Settings(node).Program = program;
         cluster.StartNode(node);
         cluster.WaitUntilBalanced();
     }
@@ -209,20 +274,6 @@ public sealed class RollingUpgradeTests
                 string subject = Subject(copy.Text);
                 copy.AssertIs(Encoding.ASCII.GetBytes($"Subject: {subject}\r\n\r\nText\r\n"));
             });
-        }
-    }
-
-    private static async Task<string> ListByJmapAsync(Node node, int user)
-    {
-        using JmapClient client = new(new($"http://{node.Endpoint("web")}"), Node.User(user), Node.Password(user));
-        try
-        {
-            await client.ConnectAsync();
-            return $"{(await client.CallAsync("Email/get"))["list"]!.AsArray().Count} Emails";
-        }
-        catch (HttpRequestException refusal)
-        {
-            return $"{refusal.StatusCode}";
         }
     }
 

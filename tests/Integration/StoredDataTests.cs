@@ -17,9 +17,9 @@ public sealed class StoredDataTests
 {
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Stored");
 
-    public static TheoryData<string> Versions => ["0.3.0", "0.4.0", "0.6.0", "0.7.0"];
+    public static TheoryData<string> Versions => ["0.3.0", "0.4.0", "0.6.0", "0.7.0", "0.8.0"];
 
-    public static TheoryData<string> VersionsWithExports => ["0.6.0", "0.7.0"];
+    public static TheoryData<string> VersionsWithExports => ["0.6.0", "0.7.0", "0.8.0"];
 
     [Theory]
     [MemberData(nameof(Versions))]
@@ -110,7 +110,7 @@ public sealed class StoredDataTests
             Regex.Replace(data.ToString(), @"uidl.: .*|MODSEQ \(?\d+|RECENT \d+|\\\\Recent ?", "");
     }
 
-    private static void Unpack(string version, string name, string folder) => Tool.Run(
+    internal static void Unpack(string version, string name, string folder) => Tool.Run(
         "tar", "-xzf", Path.Combine(Folder, version, $"{name}.tar.gz"), "-C",
         Directory.CreateDirectory(folder).FullName);
 
@@ -122,7 +122,7 @@ public sealed class StoredDataTests
             new JsonObject { ["Directory"] = Directory.CreateDirectory(settings.Workplace.File("objects")).FullName };
     }
 
-    private static async Task<NodeSettings> LoadDatabaseAsync(Workplace workplace, string version)
+    internal static async Task<NodeSettings> LoadDatabaseAsync(Workplace workplace, string version)
     {
         Tool.Require("psql");
         string connection = await PostgresServer.Shared.NewDatabaseAsync();

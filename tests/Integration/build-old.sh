@@ -35,4 +35,4 @@ build() (
   mv "$target.new" "$target"
 )
 
-build 0.7.0 a230d573295ad2cb8aed92b5dad314c4360f8926 -p:PublishReadyToRun=false # it is started too rarely to gain
+build 0.8.0 e0c566ef447fcc1fc99dabd0180f2373ea2f56ac -p:PublishReadyToRun=false # it is started too rarely to gain

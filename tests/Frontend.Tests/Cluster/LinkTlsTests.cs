@@ -161,15 +161,12 @@ public sealed class LinkTlsTests : IDisposable
     public void A_renewed_authority_and_certificate_of_a_mounted_secret_serve_new_links()
     {
         using var secret = new MountedSecret();
-        using var services = new MeterHost();
         var time = new Conformance.ManualTime();
         var old = _authority.Issue("one");
         var files = secret.Publish(old.CertificateFile, old.KeyFile, old.CaFile);
         using var credentials = new LinkCredentials(
-            new LinkTlsFiles(files[0], files[1], files[2]),
-            new LinkDependencies(
-                new LinkOptions(), time, new LinkMetrics(services.Meters),
-                Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, new LinkTable()));
+            new LinkTlsFiles(files[0], files[1], files[2]), time,
+            Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
         var first = credentials.Own.Issuer;
 
         var renewed = _otherCa.Issue("one");
@@ -182,13 +179,10 @@ public sealed class LinkTlsTests : IDisposable
     [Fact]
     public void Renewed_files_serve_new_links_and_broken_ones_leave_the_old_in_use()
     {
-        using var services = new MeterHost();
         var time = new Conformance.ManualTime();
         var log = new ListLog<NodeLinks>();
         var files = _authority.Issue("one");
-        using var credentials = new LinkCredentials(
-            files,
-            new LinkDependencies(new LinkOptions(), time, new LinkMetrics(services.Meters), log, new LinkTable()));
+        using var credentials = new LinkCredentials(files, time, log);
         var first = credentials.Own.SerialNumber;
 
         File.WriteAllText(files.CertificateFile, "broken");

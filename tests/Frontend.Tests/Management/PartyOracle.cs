@@ -11,6 +11,9 @@ internal sealed class PartyOracle
     private readonly Dictionary<(string Who, string Place, string What), long?> _values = [];
     private readonly HashSet<(string Who, string User)> _suspensions = [];
 
+    /// <summary>The tenant's retention times that a shorter default has left in force, by place.</summary>
+    private readonly Dictionary<string, long> _kept = [];
+
     /// <summary>The plan of the tenant and of each user.</summary>
     public Dictionary<string, string> Plans { get; } = [];
 
@@ -23,9 +26,10 @@ internal sealed class PartyOracle
     public long Of(string who, string place, string what) => this[who, place, what]
         ?? (who != "host" ? null : this["host", "tenant", what] == 0 ? 0 : Planned(place, what))
         ?? (place == "tenant" || (what == "retention" && place != "domain" && this["host", place, what] is not null)
-            ? Unlimited : Of(who, place == "domain" ? "tenant" : "domain", what));
+            ? Unlimited : Allowed(who, place == "domain" ? "tenant" : "domain", what));
 
-    public long InForce(string place, string what) => Math.Min(Of("host", place, what), Of("tenant", place, what));
+    public long InForce(string place, string what) =>
+        Math.Min(Allowed("host", place, what), Of("tenant", place, what));
 
     public string[] Suspenders(string user) =>
         [.. _suspensions.Where(one => one.User == user).Select(one => one.Who).Order(StringComparer.Ordinal)];
@@ -34,6 +38,7 @@ internal sealed class PartyOracle
     {
         _suspensions.RemoveWhere(one => one.User == user);
         Plans.Remove(user);
+        _kept.Remove(user);
         _values.Keys.Where(key => key.Place == user).ToList().ForEach(key => _values.Remove(key));
     }
 
@@ -50,12 +55,17 @@ internal sealed class PartyOracle
     public bool SetLimit(string who, string place, string what, long? value, bool isWhole)
     {
         var isSame = this[who, place, what] == value;
-        if (who == "tenant" && (place == "tenant" || (!isSame && value > Of("host", place, what))
+        var inheritsOwn = this[who, "domain", what] is not null && (what == "storage" || !IsExempt(place));
+        var lowersOwn = (this[who, place, what] is not null || inheritsOwn) && value <= Of(who, place, what);
+        if (who == "tenant" && (place == "tenant" || (!lowersOwn && value > Of("host", place, what))
             || (isSame && value is null && !isWhole && this["host", place, what] is not null)))
         {
             return false;
         }
 
+        string[] places = ["domain", "ann", "bob"];
+        var times = Array.ConvertAll(places, one => InForce(one, "retention"));
+        _kept.Remove(place);
         this[who, place, what] = value;
         if (isWhole)
         {
@@ -69,6 +79,15 @@ internal sealed class PartyOracle
             var exemption = this["tenant", "domain", what] < own ? value : null;
             this["tenant", place, what] = what == "retention" ? InForce(place, what) > before ? exemption : own
                 : InForce(place, what) < value ? value : null;
+        }
+
+        _kept.Clear();
+        foreach (var (one, time) in places.Zip(times))
+        {
+            if (this["tenant", one, "retention"] is { } own && !IsExempt(one))
+            {
+                _kept[one] = Math.Min(time, own);
+            }
         }
 
         return true;
@@ -88,6 +107,11 @@ internal sealed class PartyOracle
             this["tenant", place, what] = plain;
         }
     }
+
+    private bool IsExempt(string place) => place != "domain" && this["host", place, "retention"] is not null;
+
+    private long Allowed(string who, string place, string what) =>
+        Math.Max(Of(who, place, what), who == "host" && what == "retention" ? _kept.GetValueOrDefault(place) : 0);
 
     private long? Planned(string place, string what) => this["plan", Plans.GetValueOrDefault(place, "none"), what];
 }

@@ -58,7 +58,7 @@ public abstract class PartySuite(SignOnNode node, int seed)
         await SaysAsync($"quota show ann@{d}", "Retention\tforever");
         await SaysAsync($"quota show bob@{d}", "set by the tenant\t30 days\tdomain");
         Has("(30 days) stays in force", await node.OkAsync($"quota set bob@{d} --retention inherit"));
-        Has("cannot exceed the host's", await node.OkAsync($"quota set --tenant {d} --retention 20"));
+        Has($"stay in force for {d} (30 days)", await node.OkAsync($"quota set --tenant {d} --retention 20"));
         await SaysAsync($"user suspend ann@{d}", "is suspended");
         await SaysAsync($"mailbox show ann@{d}", "Suspended by\ttenant");
         Has("stays suspended by the tenant", await node.OkAsync($"user suspend ann@{d} --undo --party host"));
@@ -111,7 +111,7 @@ public abstract class PartySuite(SignOnNode node, int seed)
     }
 
     [Fact]
-    public async Task A_tenants_exemption_outlasts_a_longer_time_of_the_host_and_a_form_asks_before_capping_it()
+    public async Task A_tenants_exemption_outlasts_a_longer_time_of_the_host_and_a_form_asks_before_shortening_it()
     {
         var d = await node.AddTenantAsync();
         using var tenant = await PartyClient.OfTenantAsync(node, d);
@@ -119,7 +119,7 @@ public abstract class PartySuite(SignOnNode node, int seed)
 
         await RunAsync($"quota set ann@{d} --retention 365", $"quota set ann@{d} --retention inherit");
         var question = await node.Service<QuotaOperations>()
-            .ReplaceAsync(Caller.Host, QuotaLevel.Domain, d, new(null, null, "60"), mayShorten: false, Cancelled);
+            .ReplaceAsync(Caller.Host, QuotaLevel.Mailbox, $"ann@{d}", new(null, null, "60"), false, Cancelled);
 
         Assert.Equal(QuotaOperations.ShorterRetention, question?.Title);
         Assert.Equal(365, await LimitAsync(tenant, $"ann@{d}", "retention"));

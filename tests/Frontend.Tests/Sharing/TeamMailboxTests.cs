@@ -1,3 +1,4 @@
+using System.Text;
 using MailCluster.Admin.AutoReplies;
 using MailCluster.Admin.Collections;
 using MailCluster.Admin.Operations;
@@ -6,6 +7,7 @@ using MailCluster.Frontend.Tests.Dav;
 using MailCluster.Frontend.Tests.Feedback;
 using MailKit;
 using MailKit.Net.Imap;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Sharing;
@@ -86,6 +88,52 @@ public sealed class TeamMailboxTests(SqliteFeedbackNode node)
         Assert.Equal(204, (await ann.SendAsync("DELETE", whole["href"], "", "Schedule-Reply: F")).Status);
         var own = await ann.PutAsync($"{calendar}a.ics", DavClient.Event("a", Lines));
         await ann.PutAsync($"{calendar}a.ics", DavClient.Event("a"), $"If-Match: {own.Headers["ETag"]}");
+    }
+
+    [Fact]
+    public async Task A_persons_private_events_stay_hidden_after_a_conversion_and_the_teams_do_not()
+    {
+        const string Private = "DTSTART:20400107T100000Z\nCLASS:PRIVATE\nSUMMARY:";
+        var d = await node.AddTenantAsync();
+        var far = node.AddSendingDomain();
+        using var ann = node.DavOf($"ann@{d}");
+        using var bob = node.DavOf($"bob@{d}");
+        await bob.PutAsync($"/dav/calendars/bob@{d}/default/own.ics", DavClient.Event("own", Private + "Doctor"));
+        await InviteAsync("lawyer", "Lawyer");
+        await node.OkAsync($"shared-mailbox convert bob@{d}");
+        await node.OkAsync($"shared-mailbox add-member bob@{d} ann@{d} --rights write");
+        var calendar = Assert.Single(await ann.SharesAsync());
+
+        await InviteAsync("lawyer", "Court\nSEQUENCE:1");
+        await InviteAsync("offer", "Offer");
+        await ann.PutAsync($"{calendar}team.ics", DavClient.Event("team", Private + "Party"));
+
+        Assert.Contains("SUMMARY:Private", await ann.GetAsync($"{calendar}own.ics"), StringComparison.Ordinal);
+        Assert.Equal(403, (await ann.SendAsync("DELETE", $"{calendar}own.ics")).Status);
+        Assert.Contains("SUMMARY:Party", await ann.GetAsync($"{calendar}team.ics"), StringComparison.Ordinal);
+        var ofMember = await ExportAsync(await node.CallerAsync($"ann@{d}"));
+        Assert.Matches("(?s)Offer.*Party", ofMember);
+        Assert.DoesNotMatch("Doctor|Court", ofMember);
+
+        async Task InviteAsync(string uid, string summary)
+        {
+            var lines = $"{Private}{summary}\nORGANIZER:mailto:kim@{far}\nATTENDEE:mailto:bob@{d}";
+            await node.SendAsync(
+                $"kim@{far}", $"bob@{d}",
+                $"From: kim@{far}\nContent-Type: text/calendar; method=REQUEST\n\n"
+                + DavClient.Event(uid, lines).Replace("PRODID", "METHOD:REQUEST\r\nPRODID", StringComparison.Ordinal));
+            await FeedbackNode.UntilAsync(
+                async () => (await ExportAsync(Caller.Host)).Contains(summary[..5], StringComparison.Ordinal));
+        }
+
+        async Task<string> ExportAsync(Caller caller)
+        {
+            using var body = new MemoryStream();
+            var download = await node.Service<CollectionTransfers>()
+                .ExportAsync(caller, $"bob@{d}", CollectionKinds.Calendars, "default", Cancelled);
+            await download.Value!.ExecuteAsync(new DefaultHttpContext { Response = { Body = body } });
+            return Encoding.UTF8.GetString(body.ToArray());
+        }
     }
 
     [Fact]

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Objects;
 
-/// <summary>Moves the mail that the real program of 0.7.0 has stored to an S3 server and back, under load.</summary>
+/// <summary>Moves the mail that the real program of 0.8.0 has stored to an S3 server and back, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "upgrades")]
 public sealed class ObjectMigrationTests
@@ -15,18 +15,16 @@ public sealed class ObjectMigrationTests
     /// <summary>The load goes to the users before this one.</summary>
     private const int Owner = 4;
 
-    private static readonly string Old = Path.Combine(Programs.Root, "artifacts/0.7.0/mailcluster");
-
     [Fact]
     public void A_store_of_the_old_program_moves_to_objects_and_back_and_reads_identical()
     {
-        Assert.SkipUnless(File.Exists(Old), "tests/Integration/build-old.sh builds version 0.7.0");
+        Assert.SkipUnless(File.Exists(Programs.Previous), "tests/Integration/build-old.sh builds the previous release");
         using Bucket bucket = new();
         using NodeCluster cluster = NodeCluster.Start(
             1, Owner,
             settings =>
             {
-                settings.Program = Old;
+                settings.Program = Programs.Previous;
                 ImapNode.Configure(settings);
             },
             isLoopback: true);

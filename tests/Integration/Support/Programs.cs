@@ -1,3 +1,5 @@
+using MailCluster.Storage.Upgrades;
+
 namespace MailCluster.Integration.Support;
 
 /// <summary>The programs under test, as ./test.sh builds them.</summary>
@@ -8,6 +10,9 @@ internal static class Programs
     public static string MailCluster { get; } =
         Environment.GetEnvironmentVariable("MAILCLUSTER_PROGRAM")
             ?? Path.Combine(Root, "src/Frontend/bin/Release/net10.0/mailcluster");
+
+    /// <summary>The previous release, which build-old.sh builds from the history of the repository.</summary>
+    public static string Previous { get; } = Path.Combine(Root, $"artifacts/{Release.Previous.Name}/mailcluster");
 
     private static string FindRoot()
     {

@@ -1,0 +1,166 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using MailCluster.Integration.Support;
+using MailCluster.Testing;
+using Npgsql;
+using Xunit;
+
+namespace MailCluster.Integration.Upgrades;
+
+/// <summary>The steps before and after the first start of this version, on the stores of released versions.</summary>
+[Trait("Group", "upgrades")]
+public sealed class UpgradeCheckTests : IDisposable
+{
+    /// <summary>Alice was converted, and Bob is a team with IMAP and SMTP off. Carol is suspended.</summary>
+    private static readonly string Accounts = $"""
+        UPDATE account SET is_shared = 1 WHERE folded IN ('alice', 'bob');
+        UPDATE account SET switches_off = 5 WHERE folded = 'bob';
+        UPDATE account SET suspended = TRUE WHERE folded = 'carol';
+        INSERT INTO share (mailbox, kind, name, grantee, rights)
+            SELECT id, 1, '', -2 * tenant - 1, 3071 FROM account WHERE is_shared = 1;
+        INSERT INTO collection SELECT id, 9, 1, 'mine', 9, 0, 1, 1, 0, '' FROM account;
+        INSERT INTO collection_item SELECT id, 9, 'one.ics', 9, 'one', 'VEVENT', 0, 0, 0, 0, 0, 1, '',
+            CAST('{CallPlayer.Event("CLASS:PRIVATE")}' AS bytea) FROM account;
+        INSERT INTO administrator (id, tenant, name, folded, role, salt, iterations, stored_key, server_key, created)
+            SELECT 1, a.tenant, 'carol', 'carol@' || d.folded, 1, salt, 1, salt, salt, 0
+            FROM account a JOIN domain d ON d.id = a.domain WHERE a.folded = 'carol';
+        {Conversion("alice")}
+        """;
+
+    private readonly Workplace _workplace = new();
+    private NodeSettings _settings = null!;
+
+    public void Dispose() => _workplace.Dispose();
+
+    [Theory]
+    [InlineData("sqlite")]
+    [InlineData("postgres")]
+    public async Task The_check_names_the_accounts_that_the_rules_after_0_7_concern(string store)
+    {
+        await LoadAsync("0.7.0", store);
+        Sql(Accounts);
+        string schema = Sql("SELECT max(version) FROM schema_version");
+
+        JsonNode report = Check(exitCode: 0);
+
+        Assert.Null(report["canGoBackTo"]);
+        Assert.Equal(
+            [
+                "share-follows-switches bob@example.test", "send-as-follows-switches bob@example.test",
+                "administrator-locked carol", "team-events-shown bob@example.test",
+            ],
+            Changes(report));
+        Assert.Equal(schema, Sql("SELECT max(version) FROM schema_version"));
+    }
+
+    [Theory]
+    [InlineData("0.3.0", "postgres")]
+    [InlineData("0.6.0", "sqlite")]
+    public async Task The_check_reads_a_store_from_before_the_features(string version, string store)
+    {
+        await LoadAsync(version, store);
+        Assert.Empty(Changes(Check(exitCode: 0)));
+    }
+
+    [Theory]
+    [InlineData("sqlite")]
+    [InlineData("postgres")]
+    public async Task An_upgrade_from_0_8_notes_conversions_shows_its_state_and_finishes_by_itself(string store)
+    {
+        const string Personal = "SELECT count(*) FROM account WHERE was_personal = 1";
+        await LoadAsync("0.8.0", store);
+        Sql(Accounts);
+        JsonNode report = Check(exitCode: 0);
+        Assert.Equal("0.8.0", (string?)report["canGoBackTo"]);
+        Assert.Equal(["personal-events-hidden alice@example.test"], Changes(report));
+
+        using OtherHosts hosts = new();
+        hosts.Connect(_settings);
+        _settings.Root["Upgrade"] = new JsonObject { ["FinishAfter"] = "00:00:00" };
+        using (Node node = Node.Start(_settings))
+        {
+            Assert.Equal("1", Sql(Personal));
+            Sql(Conversion("bob"));
+            Assert.Equal("2", Sql(Personal));
+
+            Sql($"UPDATE upgrade_clock SET running = {TimeSpan.FromDays(7).TotalMilliseconds}, counted = 0");
+            node.Admin("tenant", "rename", "books", "wakes the job");
+            Until.True(() => Sql("SELECT counted FROM upgrade_clock") != "0", "the job has run");
+            Assert.Matches("go back to 0.8.0. It will not finish", AdminCommand.Try(node, "doctor", "--json").Output);
+            Assert.Matches("(?m)^mailcluster_upgrade_unfinished 1", Tool.Run("curl", "-s", $"{node.Http}metrics"));
+            Assert.Equal(0, node.Stop());
+        }
+
+        _settings.Root.Remove("Upgrade");
+        using Node again = Node.Start(_settings);
+        Until.True(() => UpgradeWitness.IsFinished(again), "the upgrade has finished by itself");
+        Assert.Equal("upgrade-finish", Sql("SELECT actor FROM audit WHERE action = 'upgrade.finish'"));
+    }
+
+    [Theory]
+    [InlineData("sealed", "Store", """{ "MasterKeyFile": "KEY" }""", "is the wrong one")]
+    [InlineData("sqlite", "Http", """{ "Endpoint": "BUSY" }""", "already in use")]
+    [InlineData(
+        "sqlite", "Outbound", """{ "Routes": [{ "Domain": "*", "Tenant": "x", "Hosts": ["BUSY"] }] }""", "\"x\"")]
+    [InlineData("postgres", "Cluster", """{ "Endpoint": "BUSY" }""", "already in use")]
+    [InlineData("postgres", "Tls", """{ "Certificates": [{ "CertificateFile": "KEY", "KeyFile": "KEY" }] }""", "cert")]
+    public async Task A_refused_start_has_not_migrated_the_store(string store, string name, string json, string error)
+    {
+        await LoadAsync("0.7.0", store);
+        using TcpListener busy = new(IPAddress.Loopback, 0);
+        busy.Start();
+        _settings.Root[name] = JsonNode.Parse(json
+            .Replace("KEY", _workplace.Write("wrong.key", new string('1', 64)), StringComparison.Ordinal)
+            .Replace("BUSY", $"{busy.LocalEndpoint}", StringComparison.Ordinal));
+        string schema = Sql("SELECT max(version) FROM schema_version");
+
+        ToolResult refused = Node.Refused(_settings);
+
+        Assert.Contains(error, refused.Output, StringComparison.Ordinal);
+        Assert.Equal(71, refused.ExitCode);
+        Assert.Equal(schema, Sql("SELECT max(version) FROM schema_version"));
+        Check(exitCode: error == "already in use" ? 0 : 78);
+    }
+
+    private static string Conversion(string user) => $"""
+        INSERT INTO audit (at, actor, role, source, action, tenant, account, target, changes)
+            SELECT 0, '', 0, '', 'shared-mailbox.convert', tenant, id, '', '' FROM account WHERE folded = '{user}';
+        """;
+
+    private static IEnumerable<string> Changes(JsonNode report) => report["changes"]!.AsArray()
+        .Select(change => $"{change!["id"]} {string.Join(' ', change["accounts"]!.AsArray())}");
+
+    private async Task LoadAsync(string version, string store)
+    {
+        if (store == "postgres")
+        {
+            _settings = await StoredDataTests.LoadDatabaseAsync(_workplace, version);
+            return;
+        }
+
+        StoredDataTests.Unpack(version, store, store == "sealed" ? _workplace.Folder : _workplace.DataDirectory);
+        _settings = new(_workplace) { SeedUsers = 0 };
+    }
+
+    private JsonNode Check(int exitCode)
+    {
+        ToolResult result = Tool.Try(
+            Programs.MailCluster, null, "upgrade", "check", "--json", "--config", _settings.WriteConfiguration());
+        Assert.True(result.ExitCode == exitCode, result.Output);
+        return JsonNode.Parse(result.Output)!;
+    }
+
+    private string Sql(string sql)
+    {
+        if ((string?)_settings.Root["Store"]?["ConnectionString"] is { } connection)
+        {
+            string database = new NpgsqlConnectionStringBuilder(connection).Database!;
+            return $"{PostgresServer.Shared.ExecuteAsync(sql, database).GetAwaiter().GetResult()}";
+        }
+
+        string file = Path.Combine(_workplace.DataDirectory, "mailcluster.db");
+        string translated = sql.Replace("bytea", "BLOB", StringComparison.Ordinal);
+        return Tool.Run("sqlite3", "-cmd", ".timeout 30000", file, translated).Trim();
+    }
+}
